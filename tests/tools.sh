@@ -4,8 +4,9 @@
 #   state       the folder for everything ./spm keeps; the tools go to $state/tools
 #   say, die    a message; a message and the end
 # It gives:
-#   prepare_tools [lab]    fetches what is missing, names what could not be had, exports PATH and the variables below;
-#                          lab: also a kernel and programs for the virtual hosts (SPM_LAB)
+#   prepare_tools [KIND]   fetches what is missing, names what could not be had, exports PATH and the variables below;
+#                          lab: also a kernel and programs for the virtual hosts (SPM_LAB); thin: also the tools of thin pools
+#   prepare_kernel         after it: only that kernel; fails if there is none
 #   export_sanlock         exports SPM_SANLOCK and SPM_SANLOCK_LIB if sanlock is unpacked; fetches nothing
 tools=${state:?is set by ./spm, which sources this file}/tools
 
@@ -95,12 +96,12 @@ unpack_sanlock() {
 unpack_lab() {
     local target=$tools/lab temporary=$tools/lab.$$ kernel part wanted=()
     # An older clone may have unpacked less.
-    [[ -f $target/vmlinuz && -d $target/modules/arch && -d $target/modules/drivers/target && -d $target/modules/drivers/block && -d $target/modules/fs/nfsd && -f $target/modules/drivers/block/nbd.ko ]] && return 0
+    [[ -f $target/vmlinuz && -d $target/modules/arch && -d $target/modules/drivers/target && -d $target/modules/drivers/block && -d $target/modules/fs/nfsd && -f $target/modules/drivers/block/loop.ko ]] && return 0
     rm -rf "$target" "$tools"/lab.[0-9]*
     mkdir -p "$temporary" || return 1
     kernel=$(LC_ALL=C apt-cache depends linux-image-amd64 2>/dev/null | awk '$1 == "Depends:" && $2 ~ /^linux-image-[0-9]/ { print $2; exit }')
     [[ -n $kernel ]] || return 1
-    for part in 'arch/x86/kvm/*' 'block/*' 'crypto/*' 'drivers/block/nbd.ko' 'drivers/block/virtio_blk.ko' 'drivers/char/*' 'drivers/crypto/ccp/*' 'drivers/md/*' \
+    for part in 'arch/x86/kvm/*' 'block/*' 'crypto/*' 'drivers/block/loop.ko' 'drivers/block/nbd.ko' 'drivers/block/virtio_blk.ko' 'drivers/char/*' 'drivers/crypto/ccp/*' 'drivers/md/*' \
         'drivers/net/*net*.ko' 'drivers/net/veth.ko' 'drivers/scsi/*' 'drivers/target/*' 'drivers/virtio/*' 'drivers/watchdog/*' 'fs/9p/*' \
         'fs/configfs/*' 'fs/ext4/*' 'fs/fscache/*' 'fs/jbd2/*' 'fs/lockd/*' 'fs/mbcache.ko' 'fs/netfs/*' 'fs/nfs*' 'fs/overlayfs/*' 'lib/*' \
         'net/9p/*' 'net/core/*' 'net/dns_resolver/*' 'net/sunrpc/*' 'virt/*'; do
@@ -164,8 +165,9 @@ unpack() {
 
 prepare_tools() {
     local missing packages command
-    # The demo opens no page, traces nothing and has no pool of lvm2.
-    [[ ${1:-} == lab ]] || unset 'package_of[chromium]' 'package_of[strace]' 'package_of[thin_check]'
+    # The demo opens no page, traces nothing, and has a pool of lvm2 only when asked.
+    [[ ${1:-} == lab ]] || unset 'package_of[chromium]' 'package_of[strace]'
+    [[ -n ${1:-} ]] || unset 'package_of[thin_check]'
     export PATH=$PATH:/usr/sbin:/sbin
     mkdir -p "$tools" || die "cannot create $tools: make the clone writable."
     exec 6>"$tools/lock"
@@ -197,6 +199,12 @@ prepare_tools() {
     for command in $missing; do
         say "missing: $command (Debian package ${package_of[$command]:-$command}); what is checked with it will be skipped."
     done
+}
+
+prepare_kernel() {
+    [[ -n ${SPM_LAB:-} ]] && return 0
+    on_debian && (flock 6 && unpack lab) 6>"$tools/lock"
+    [[ -f $tools/lab/vmlinuz ]] && export SPM_LAB=$tools/lab
 }
 
 export_sanlock() {

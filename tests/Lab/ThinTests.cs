@@ -70,6 +70,17 @@ public class ThinTests(SharedThin shared, ITestOutputHelper output)
         Assert.Equal("5.77", Assert.Single(await lab.VolumesAsync("fast/image", "data_percent")));
         await lab.SpmAsync($"volume export image /tmp/image.qcow2 --format qcow2 {Domain}");
         await lab.Host.DoAsync("qemu-img compare /tmp/image.qcow2 -F raw /dev/fast/image");
+
+        // Since a snapshot: what was written and what was trimmed, and nothing else.
+        await lab.SpmAsync($"volume create --parent image --alias before {Domain}");
+        await lab.Host.DoAsync("dd if=/tmp/raw of=/dev/fast/image bs=1M count=1 seek=20 oflag=direct conv=notrunc 2>/dev/null && blkdiscard -f -o 1M -l 1M /dev/fast/image");
+        await lab.SpmAsync($"volume export image /tmp/since.qcow2 --format qcow2 --since before {Domain}");
+        Assert.InRange(long.Parse(await lab.Host.DoAsync("stat -c %s /tmp/since.qcow2")), 1 << 20, (2 << 20) - 1);
+        await lab.Host.DoAsync("qemu-img rebase -u -b image.qcow2 -F qcow2 /tmp/since.qcow2 && qemu-img compare /tmp/since.qcow2 -F raw /dev/fast/image");
+
+        await lab.SpmAsync($"volume resize before 100M {Domain}");
+        await lab.Host.DoAsync("truncate -s 100M /tmp/raw && cmp /tmp/raw /dev/fast/before");
+        await lab.CheckPoolAsync();
     });
 
     private static async Task<string> CreateAsync(LabNode node, string alias, long mebibytes, string? parent = null)

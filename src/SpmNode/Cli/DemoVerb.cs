@@ -20,8 +20,8 @@ static class DemoVerb
             DefaultValueFactory = _ => DemoOptions.DefaultSeconds,
         };
         var lun = new Option<string?>("--lun", "--domain") { Description = "an empty file or block device to use, which is overwritten; with --kind file a directory that gets the domain" };
-        var kind = new Option<string>("--kind") { Description = "block: the domain is on a LUN; file: it is a directory; btrfs: ten machines from one template on this host's own disk, and the load that the shared storage does not see", DefaultValueFactory = _ => "block" };
-        kind.AcceptOnlyFromAmong("block", "file", "btrfs");
+        var kind = new Option<string>("--kind") { Description = "block: the domain is on a LUN; file: it is a directory; btrfs, thin: ten machines from one template on this host's own disk, by btrfs or by LVM, and the load that the shared storage does not see", DefaultValueFactory = _ => "block" };
+        kind.AcceptOnlyFromAmong("block", "file", "btrfs", "thin");
         var keep = new Option<string?>("--keep") { Description = "keep the LUN and the logs in this directory" };
         var json = new Option<bool>("--json") { Description = "print only the summary, as one line of JSON" };
         var verb = new Command("demo", "Run several nodes and two guests on this machine, kill the SPM, and check the result with other tools.")
@@ -35,7 +35,7 @@ static class DemoVerb
             {
                 OnFiles = parsed.GetValue(kind) == "file",
             };
-            return parsed.GetValue(kind) == "btrfs" ? MachinesDemo.RunAsync(options, stop) : DemoRun.RunAsync(options.Validated(), stop);
+            return parsed.GetValue(kind) is "btrfs" or "thin" ? MachinesDemo.RunAsync(parsed.GetValue(kind)!, options, stop) : DemoRun.RunAsync(options.Validated(), stop);
         }));
         return verb;
     }

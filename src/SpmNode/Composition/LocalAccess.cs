@@ -26,6 +26,15 @@ static class LocalAccess
     public static Task CreateBtrfsAsync(string path, string device, string kept) =>
         BtrfsDomain.CreateAsync(path, new BtrfsDomain.Options(Guid.NewGuid(), StoreSettings.Default, device, Wipe: false, kept));
 
+    /// <summary>Without it there are no thin volumes.</summary>
+    public static bool HasDeviceMapper => DeviceMapper.TryOpen() is not null;
+
+    /// <summary>A domain in a group of its own.</summary>
+    public static Task CreateThinAsync(string name, string device) => ThinDomain.CreateAsync(name, new ThinDomain.Options(Guid.NewGuid(), StoreSettings.Default, device, Wipe: false));
+
+    /// <summary>Takes a group away with all that is in it, used or not: for one that nobody else knows.</summary>
+    public static Task DiscardThinAsync(string name) => ThinDomain.DiscardAsync(name);
+
     /// <summary>To look, whoever owns it.</summary>
     public static async Task<ILocalStore> ReadAsync(DomainPlace.Local place) => place.Kind == LocalDomain.Btrfs ? BtrfsStore.Read(place.Path) : await ThinStore.ReadAsync(place.GroupName, TemplateServing.Servers);
 

@@ -23,6 +23,9 @@ internal static class LabKernel
     /// <summary>What a server of NFS and its clients on the same host need besides.</summary>
     public static IReadOnlyList<string> Nfs => InOrder(["ext4", "veth", "nfsd", "nfsv4"]);
 
+    /// <summary>What uses files as disks besides.</summary>
+    public static IReadOnlyList<string> Files => InOrder(["ext4", "loop"]);
+
     /// <summary>What reads from a server of block devices besides.</summary>
     public static IReadOnlyList<string> Nbd => InOrder(["nbd"]);
 

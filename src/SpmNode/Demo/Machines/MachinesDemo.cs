@@ -16,8 +16,12 @@ static class MachinesDemo
     const string Inside = "SPM_DEMO_MOUNTS";
 
     /// <returns>The process' exit code: 0 only if all held.</returns>
-    public static async Task<int> RunAsync(DemoOptions options, CancellationToken stop)
+    public static async Task<int> RunAsync(string kind, DemoOptions options, CancellationToken stop)
     {
+        if (options.Lun is { } given)
+        {
+            throw Refusal.Invalid($"--domain {given} is for the other kinds: this demo makes its disks itself, as files in TMPDIR or in --keep.");
+        }
         if (Native.geteuid() != 0)
         {
             throw Refusal.Unavailable("this demo mounts file systems of its own: run it as root.");
@@ -27,9 +31,17 @@ static class MachinesDemo
             return await AgainAsync(stop);
         }
         IDemoView view = new PlainView();
+        if (kind == LocalDomain.Thin)
+        {
+            if (!LocalAccess.HasDeviceMapper)
+            {
+                throw Refusal.Unavailable("this kernel has no device-mapper, which LVM needs: run the demo on a host or in a virtual machine that has it. '--kind btrfs' shows the same here.");
+            }
+            await FastThin.RemoveLeftoversAsync(view.Say);
+        }
         Leftovers.Remove(view.Say);
         using var run = RunDirectory.Create(options.Keep, NeededBytes);
-        var summary = await RunAsync(view, run, stop);
+        var summary = await RunAsync(kind, view, run, stop);
         if (options.Json)
         {
             Output.WriteJson(summary);
@@ -51,7 +63,7 @@ static class MachinesDemo
         return process.ExitCode;
     }
 
-    static async Task<MachinesSummary> RunAsync(IDemoView view, RunDirectory run, CancellationToken stop)
+    static async Task<MachinesSummary> RunAsync(string kind, IDemoView view, RunDirectory run, CancellationToken stop)
     {
         view.Say("making the shared storage, with a template on it");
         using var shared = await SharedStorage.MakeAsync(Path.Combine(run.Data, "shared.img"), run.At("shared"), SharedBytes);
@@ -59,18 +71,17 @@ static class MachinesDemo
         await HostTool.RunAsync("qemu-utils", "qemu-img", "create", "-q", "-f", "qcow2", template, "1G");
         await MachineLoad.WriteTemplateAsync(template, stop);
 
-        var fast = run.At("fast");
-        using var disk = Attach(Path.Combine(run.Data, "disk.img"));
-        await LocalAccess.CreateBtrfsAsync(fast, disk.Path, run.At("kept"));
         Environment.SetEnvironmentVariable("SPM_KEPT", run.At("kept"));
+        var disk = Attach(Path.Combine(run.Data, "disk.img"));
+        await using var fast = await (kind == LocalDomain.Thin ? FastThin.MakeAsync(run, disk) : FastBtrfs.MakeAsync(run, disk));
         var loads = new List<Load>();
 
         view.Say($"{Machines} machines as everywhere: template and disks on the shared storage");
         loads.Add(await shared.CountAsync("template, disks and homes", () => OverlaysAsync(shared.Path, shared.Path, template, stop)));
         view.Say("the same with their disks on this host");
-        loads.Add(await shared.CountAsync("template and homes", () => OverlaysAsync(shared.Path, fast, template, stop)));
+        loads.Add(await shared.CountAsync("template and homes", () => OverlaysAsync(shared.Path, fast.Folder, template, stop)));
 
-        await using var pool = LocalAccess.Open(new DomainPlace.Local(LocalDomain.Btrfs, fast));
+        await using var pool = LocalAccess.Open(fast.Domain);
         await pool.AskAsync(new AddTemplateRequest($"{Guid.NewGuid()}", $"file://{template}", "qcow2", "template"), stop: stop);
         var began = Stopwatch.GetTimestamp();
         var fetch = await shared.CountAsync("the one fetch", () => pool.AskAsync(new FetchTemplateRequest("template"), stop: stop));
@@ -81,7 +92,7 @@ static class MachinesDemo
         var created = Stopwatch.GetElapsedTime(began);
         view.Say($"{Machines} machines are there, after {created.TotalSeconds:0.00} s");
         var own = (await Task.WhenAll(machines.Select(machine => pool.AskAsync(new GetVolumeRequest(machine.Volume), stop: stop)))).Sum(machine => machine.OwnBytes ?? 0);
-        var facts = new List<VerifiedFact> { await SnapshotsAsync(fast) };
+        var facts = new List<VerifiedFact> { await fast.SnapshotsAsync(Machines) };
 
         var local = await shared.CountAsync("homes", async () =>
         {
@@ -95,11 +106,9 @@ static class MachinesDemo
         loads.Add(new Load("homes, and the one fetch", fetch.Requests + local.Requests, fetch.Bytes + local.Bytes));
         loads.Add(local);
 
-        await HostTool.RunAsync("mount", "umount", fast);
-        var (code, _, complaint) = await HostTool.AskAsync("btrfs-progs", "btrfs", "check", "--readonly", disk.Path);
-        facts.Add(new VerifiedFact("btrfs check", code == 0 ? "the file system has no fault" : complaint.Trim(), code == 0));
+        facts.Add(await fast.CheckAsync());
         await HostTool.RunAsync("mount", "umount", shared.Path);
-        return new MachinesSummary(LocalDomain.Btrfs, Machines, Math.Round(fetched.TotalSeconds, 3), Math.Round(created.TotalSeconds, 3), own, loads, facts);
+        return new MachinesSummary(kind, Machines, Math.Round(fetched.TotalSeconds, 3), Math.Round(created.TotalSeconds, 3), own, loads, facts);
     }
 
     static LoopDevice Attach(string file)
@@ -129,11 +138,5 @@ static class MachinesDemo
         using var file = File.OpenHandle(home, FileMode.Create, FileAccess.Write);
         RandomAccess.SetLength(file, 16 << 20);
         return home;
-    }
-
-    static async Task<VerifiedFact> SnapshotsAsync(string fast)
-    {
-        var listed = (await HostTool.RunAsync("btrfs-progs", "btrfs", "subvolume", "list", "-s", "-o", $"{fast}")).Split('\n', StringSplitOptions.RemoveEmptyEntries).Count(line => line.Contains("vol/", StringComparison.Ordinal));
-        return new VerifiedFact("btrfs subvolume list", $"{listed} snapshots of one template", listed == Machines);
     }
 }

@@ -4,7 +4,7 @@ using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Demo.Machines;
 
-/// <summary>What came of many machines from one template; the last line of <c>spm demo --kind btrfs --json</c>.</summary>
+/// <summary>What came of many machines from one template; the last line of <c>spm demo --json</c> with <c>--kind btrfs</c> or <c>thin</c>.</summary>
 /// <param name="FetchSeconds">Until the template was on this host.</param>
 /// <param name="CreateSeconds">Until all machines were there then.</param>
 /// <param name="OwnBytes">What the machines took of the disk before they wrote anything.</param>

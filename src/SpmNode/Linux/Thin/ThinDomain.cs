@@ -139,6 +139,13 @@ static class ThinDomain
         return null;
     }
 
+    /// <summary>Takes a group away with all that is in it, used or not.</summary>
+    public static async Task DiscardAsync(string name)
+    {
+        await new Lvm().TryAsync("vgremove", "-f", name);
+        File.Delete(ThinStore.LockOf(name));
+    }
+
     static async Task MakePoolAsync(Lvm lvm, VolumeGroup group, NewThinPool pool, Guid domain, IEnumerable<string> tags)
     {
         await lvm.RunAsync($"vg:{group.Name} gets no thin pool", "lvcreate", pool.Arguments(group.Name, [ThinTags.Pool + domain, .. tags]));
