@@ -21,4 +21,14 @@ public interface IPvArea
     ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data);
 
     ValueTask FlushAsync();
+
+    /// <summary>The device makes one write durable by itself (FUA), which is quicker than a flush of all that others have written.</summary>
+    bool ForcesWrites => false;
+
+    /// <summary>Returns when these bytes are durable. It says nothing of other writes.</summary>
+    async ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data)
+    {
+        await WriteAsync(offsetBytes, data);
+        await FlushAsync();
+    }
 }

@@ -27,6 +27,24 @@ public sealed class StoreTests
     }
 
     [Fact]
+    public async Task R2_where_a_device_forces_single_writes_all_are_forced_and_only_a_takeover_flushes()
+    {
+        var pv = await Lab.NewGroupAsync();
+        pv.ForcesWrites = true;
+        var store = await Lab.LeadAsync(pv, 2);
+        Assert.DoesNotContain(pv.Journal, io => io.Kind == PvIoKind.ForcedWrite);
+        pv.Journal.Clear();
+        var guard = new TestGuard(2);
+
+        Assert.IsType<CommitOutcome.Committed>(await store.CommitAsync(Lab.Create(store.Current, "new", 2), guard, "create"));
+
+        var changes = pv.Journal.Where(io => io.Kind != PvIoKind.Read).ToList();
+        Assert.All(changes, io => Assert.Equal(PvIoKind.ForcedWrite, io.Kind));
+        Assert.Equal([false, false, true, true], changes.Select(io => Lab.IsHeader(io with { Kind = PvIoKind.Write })));
+        Assert.Equal(4 + 1, guard.Asked);
+    }
+
+    [Fact]
     public async Task R1_a_commit_whose_last_flush_returns_after_the_deadline_is_not_acknowledged()
     {
         var pv = await Lab.NewGroupAsync();

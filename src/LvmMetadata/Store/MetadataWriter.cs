@@ -19,7 +19,8 @@ internal sealed class MetadataWriter
     /// <remarks>
     /// R2: text 1, text 2, flush, header 1, flush, header 2, flush; never two of them at once. A crash before header 1 leaves the old
     /// group in both copies, a crash after it the new one in at least one, and lvm2 as well as we take the newer. Written side by side, texts of
-    /// 4 MB gained nothing that could be told from noise.
+    /// 4 MB gained nothing that could be told from noise. Where devices force single writes, each write is durable when it returns, in the same order,
+    /// and nothing is flushed.
     /// </remarks>
     public async ValueTask<CommitOutcome> WriteAsync(List<MetadataCopy> copies, VolumeGroup next, IWriteGuard guard, bool isFirst)
     {
@@ -37,6 +38,10 @@ internal sealed class MetadataWriter
         }
         var crc = Render(next, size);
         var issued = false;
+        // The first text of an epoch rests on what a predecessor wrote, and may not have flushed.
+        var forced = !isFirst && copies.TrueForAll(copy => copy.Pv.ForcesWrites);
+        ValueTask? Issue(IPvArea pv, long offsetBytes, ReadOnlyMemory<byte> bytes) =>
+            guard.Issue(() => forced ? pv.WriteForcedAsync(offsetBytes, bytes) : pv.WriteAsync(offsetBytes, bytes));
         try
         {
             // Somebody may have committed since this change was made; its text must not be overwritten (one writer's next text
@@ -52,7 +57,7 @@ internal sealed class MetadataWriter
                 {
                     return new CommitOutcome.NotIssued("the change is too large for one block of the journal; split it into smaller ones");
                 }
-                if (guard.Issue(() => note.Pv.WriteAsync(note.OffsetBytes, note.Bytes)) is not { } noting)
+                if (Issue(note.Pv, note.OffsetBytes, note.Bytes) is not { } noting)
                 {
                     return Fenced(issued, "before the journal");
                 }
@@ -63,14 +68,17 @@ internal sealed class MetadataWriter
             {
                 var (copy, at, align) = (copies[i], copies[i].Area.OffsetBytes + places[i], copies[i].Ring.Alignment);
                 // R2: the deadline is read directly before each write.
-                if (guard.Issue(() => copy.Pv.WriteAsync(at, text[..((size + align - 1) / align * align)])) is not { } writing)
+                if (Issue(copy.Pv, at, text[..((size + align - 1) / align * align)]) is not { } writing)
                 {
                     return Fenced(issued, "before the text");
                 }
                 issued = true;
                 await writing;
             }
-            await FlushAllAsync(copies);
+            if (!forced)
+            {
+                await FlushAllAsync(copies);
+            }
             // R25: beside each other, both asked for after the flush returned; the texts so far are nobody's.
             var confirming = guard.ConfirmAsync().AsTask();
             string? meanwhile;
@@ -98,14 +106,17 @@ internal sealed class MetadataWriter
                 var (copy, memory) = (copies[i], DiskMemory.Rent(copies[i].HeaderWriteBytes));
                 var header = await HeaderSectorAsync(copy, location, memory);
                 // R2: behind every read, or a host that sleeps while it waits for one wakes up and writes.
-                if (guard.Issue(() => copy.Pv.WriteAsync(copy.Area.OffsetBytes, header)) is not { } writing)
+                if (Issue(copy.Pv, copy.Area.OffsetBytes, header) is not { } writing)
                 {
                     return Fenced(issued, "before a header");
                 }
                 await writing;
                 DiskMemory.Return(memory);
                 // R2: the second header only when the first is durable, or a crash could lose both at once.
-                await copies[i].Pv.FlushAsync();
+                if (!forced)
+                {
+                    await copy.Pv.FlushAsync();
+                }
                 written.Add(copies[i] with { Location = location });
             }
             // R1: what returned after the deadline is not acknowledged, although it may well be there.

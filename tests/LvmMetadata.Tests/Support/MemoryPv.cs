@@ -27,10 +27,16 @@ public sealed class MemoryPv(long sizeBytes, int sectorSize = 512, string name =
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data)
+    public bool ForcesWrites { get; set; }
+
+    public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(PvIoKind.Write, offsetBytes, data);
+
+    public ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(PvIoKind.ForcedWrite, offsetBytes, data);
+
+    private ValueTask WriteAsync(PvIoKind kind, long offsetBytes, ReadOnlyMemory<byte> data)
     {
         Check(offsetBytes, data.Length);
-        Note(new PvIo(PvIoKind.Write, offsetBytes, data.Length, data.ToArray()));
+        Note(new PvIo(kind, offsetBytes, data.Length, data.ToArray()));
         Poke(offsetBytes, data.Span);
         return ValueTask.CompletedTask;
     }

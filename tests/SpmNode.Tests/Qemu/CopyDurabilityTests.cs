@@ -1,0 +1,34 @@
+using OvirtSpm.CommonPool.Devices;
+using OvirtSpm.CommonPool.Images;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.Tests.Doubles;
+using OvirtSpm.Volumes.Volume;
+
+namespace OvirtSpm.SpmNode.Tests.Qemu;
+
+public sealed class CopyDurabilityTests : IExtentSpace
+{
+    const int Bytes = 1 << 20;
+
+    readonly MemoryDevice source = new(Bytes), target = new(Bytes);
+
+    int IExtentSpace.SectorSize => 512;
+
+    VolumeSegment IExtentSpace.Segment(string volume, SegmentReply segment) => new(volume == nameof(source) ? source : target, 0, Bytes);
+
+    /// No commit flushes a device without metadata.
+    [Fact]
+    public async Task The_device_of_a_copy_is_flushed_before_the_copy_is_done()
+    {
+        Tool.Needs("qemu-storage-daemon");
+        new Random(1).NextBytes(source.Bytes);
+        var tool = new QemuImageTool(this, new UnixVolumeServer(), Path.GetTempPath(), TimeProvider.System);
+        await tool.CopyAsync([Layer(nameof(source))], Layer(nameof(target)), null, () => true, new Progress<double>(), default);
+        Assert.Equal(source.Bytes, target.Bytes);
+        Assert.Equal("flush", target.Calls[^1]);
+    }
+
+    static ImageLayer Layer(string name) => new(name, VolumeFormat.Raw, Bytes, [new("pv", 0, Bytes)], HasParent: false);
+}
