@@ -272,7 +272,8 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
         try
         {
             var live = table;
-            foreach (var piece in live.Locate(offsetBytes, lengthBytes).SelectMany(Steps))
+            var pieces = live.Locate(offsetBytes, lengthBytes);
+            foreach (var piece in lengthBytes <= StepBytes ? pieces : pieces.SelectMany(Steps))
             {
                 // The client sends it again after reconnecting: an old copy that lands later would undo what came after.
                 gone.ThrowIfCancellationRequested();

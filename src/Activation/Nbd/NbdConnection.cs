@@ -43,6 +43,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 End();
                 // What reached the device is answered if the client still listens; the stream is closed after that.
                 await inFlight.Drained;
+                await stream.FlushAsync(CancellationToken.None);
             }
         }
         catch (Exception problem) when (problem is EndOfStreamException or IOException or OperationCanceledException or ObjectDisposedException)
@@ -81,7 +82,9 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         using var patience = new CancellationTokenSource(options.HandshakeLimit, options.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, gone.Token);
         await orphans.Returned.WaitAsync(either.Token);
-        return await new NbdHandshake(stream, export).RunAsync(either.Token);
+        var session = await new NbdHandshake(stream, export).RunAsync(either.Token);
+        await stream.FlushAsync(either.Token);
+        return session;
     }
 
     async Task ServeAsync(NbdSession session, NbdReplies replies)
@@ -89,7 +92,12 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         var header = new byte[NbdRequest.SizeBytes];
         while (true)
         {
-            await stream.ReadExactlyAsync(header, gone.Token);
+            // A header nearly always comes in one piece, and this way costs less.
+            if (await stream.ReadAsync(header, gone.Token) is var begun and < NbdRequest.SizeBytes)
+            {
+                await stream.ReadExactlyAsync(header.AsMemory(begun), gone.Token);
+            }
+
             if (!NbdRequest.TryParse(header, out var request))
             {
                 throw new InvalidDataException("A request does not begin with its magic number.");
@@ -150,7 +158,17 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
             }
 
             var data = buffer is null ? default : buffer.Memory[..(int)carried];
-            error = error == NbdError.None ? await PerformAsync(request, data) : error;
+            try
+            {
+                error = error == NbdError.None ? await PerformAsync(request, data) : error;
+            }
+            catch (Exception problem) when (problem is not OperationCanceledException || !gone.IsCancellationRequested)
+            {
+                // Unexpected, and this request's alone: the guest gets an error instead of silence.
+                options.Failed(export, problem);
+                error = NbdError.Io;
+            }
+
             await (error != NbdError.None ? replies.ErrorAsync(request, error)
                 : request.Command == NbdCommand.Read ? replies.DataAsync(request, data)
                 : replies.DoneAsync(request));
@@ -167,26 +185,17 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         }
     }
 
-    async ValueTask<NbdError> PerformAsync(NbdRequest request, Memory<byte> data)
+    ValueTask<NbdError> PerformAsync(NbdRequest request, Memory<byte> data)
     {
         var offset = (long)request.Offset;
         var fua = request.Flags.HasFlag(NbdCommandFlags.ForceUnitAccess);
-        try
+        return request.Command switch
         {
-            return await (request.Command switch
-            {
-                NbdCommand.Read => export.ReadAsync(offset, data, gone.Token),
-                NbdCommand.Write => export.WriteAsync(offset, data, fua, gone.Token),
-                NbdCommand.Flush => export.FlushAsync(gone.Token),
-                NbdCommand.Trim => export.TrimAsync(offset, request.Length, fua, gone.Token),
-                _ => export.WriteZeroesAsync(offset, request.Length, request.Flags, gone.Token),
-            });
-        }
-        catch (Exception problem) when (problem is not OperationCanceledException || !gone.IsCancellationRequested)
-        {
-            // Unexpected, and this request's alone: the guest gets an error instead of silence.
-            options.Failed(export, problem);
-            return NbdError.Io;
-        }
+            NbdCommand.Read => export.ReadAsync(offset, data, gone.Token),
+            NbdCommand.Write => export.WriteAsync(offset, data, fua, gone.Token),
+            NbdCommand.Flush => export.FlushAsync(gone.Token),
+            NbdCommand.Trim => export.TrimAsync(offset, request.Length, fua, gone.Token),
+            _ => export.WriteZeroesAsync(offset, request.Length, request.Flags, gone.Token),
+        };
     }
 }

@@ -13,9 +13,10 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
     // Small reads go out with their header in one call; large ones are not worth a copy.
     const int CopyMax = 32 << 10;
 
-    // Never disposed: that forgets who waits, and a request that waits for its turn when the client is killed would never end.
-    readonly SemaphoreSlim turn = new(1);
     readonly byte[] scratch = new byte[32 + CopyMax];
+
+    // Each answer waits for the one before and goes on, on the thread that sent that. A semaphore would wake another thread.
+    Task last = Task.CompletedTask;
 
     public Task ErrorAsync(in NbdRequest request, NbdError error) =>
         session.StructuredReplies && request.Command is NbdCommand.Read or NbdCommand.BlockStatus
@@ -92,7 +93,8 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
 
     async Task SendAsync(HeaderWriter write, ReadOnlyMemory<byte> data)
     {
-        await turn.WaitAsync();
+        var sent = new TaskCompletionSource();
+        await Interlocked.Exchange(ref last, sent.Task);
         try
         {
             var length = write(scratch);
@@ -108,7 +110,7 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
         }
         finally
         {
-            turn.Release();
+            sent.SetResult();
         }
     }
 }

@@ -10,6 +10,9 @@ public sealed class NbdServer : IAsyncDisposable
     /// <summary>sun_path of Linux, less its closing zero.</summary>
     public const int PathBytesMax = 107;
 
+    /// <summary>The kernel doubles it. Four times as much was slower.</summary>
+    const int SendBufferBytes = 576 << 10;
+
     readonly INbdExport export;
     readonly NbdServerOptions options;
     readonly Socket listener;
@@ -140,7 +143,7 @@ public sealed class NbdServer : IAsyncDisposable
             {
                 foreach (var client in clients.Values)
                 {
-                    client.Socket.Dispose();
+                    client.HangUp();
                 }
             }
 
@@ -240,18 +243,20 @@ public sealed class NbdServer : IAsyncDisposable
                 return;
             }
 
-            var connection = new NbdConnection(new NetworkStream(socket, ownsSocket: false), export, options, orphans);
+            // A large read leaves in one call instead of waiting for the client five times. The kernel gives less where wmem_max is smaller.
+            socket.SendBufferSize = SendBufferBytes;
             var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            clients.Add(connection, new(socket, ended.Task, NbdPeer.ProcessOf(socket)));
+            var client = new Client(socket, options.StreamOf(socket), ended.Task, NbdPeer.ProcessOf(socket));
+            var connection = new NbdConnection(client.Stream, export, options, orphans);
+            clients.Add(connection, client);
             options.ClientsChanged?.Invoke(Processes());
-            _ = ServeAsync(connection, socket, ended);
+            // Outside this lock. And without the context of whoever activated the volume, which every step of every request would restore.
+            ThreadPool.UnsafeQueueUserWorkItem(state => _ = ServeAsync(connection, client, ended), null);
         }
     }
 
-    async Task ServeAsync(NbdConnection connection, Socket socket, TaskCompletionSource ended)
+    async Task ServeAsync(NbdConnection connection, Client client, TaskCompletionSource ended)
     {
-        // Leave the accepting loop's lock before anything runs.
-        await Task.Yield();
         try
         {
             await connection.RunAsync(stop.Token);
@@ -262,7 +267,7 @@ public sealed class NbdServer : IAsyncDisposable
         }
         finally
         {
-            socket.Dispose();
+            client.HangUp();
             lock (guard)
             {
                 clients.Remove(connection);
@@ -278,5 +283,12 @@ public sealed class NbdServer : IAsyncDisposable
 
     IReadOnlyList<int> Processes() => [.. clients.Values.Select(client => client.Process).Distinct()];
 
-    sealed record Client(Socket Socket, Task Ended, int Process);
+    sealed record Client(Socket Socket, Stream Stream, Task Ended, int Process)
+    {
+        public void HangUp()
+        {
+            Stream.Dispose();
+            Socket.Dispose();
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -24,6 +25,9 @@ public sealed record NbdServerOptions
 
     /// <summary>Where payloads are kept. A pool of aligned memory saves the copy before direct I/O.</summary>
     public MemoryPool<byte> Memory { get; init; } = MemoryPool<byte>.Shared;
+
+    /// <summary>How a client's socket is read and written. The server disposes both.</summary>
+    public Func<Socket, Stream> StreamOf { get; init; } = socket => new NetworkStream(socket);
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 

@@ -14,6 +14,8 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
 {
     public const int Alignment = 4096;
 
+    const int HugePageBytes = 2 << 20;
+
     readonly AlignedBufferPool? pool;
     readonly Lock guard = new();
     byte* start;
@@ -25,12 +27,15 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(capacity);
         Capacity = capacity;
         this.pool = pool;
-        start = (byte*)NativeMemory.AlignedAlloc((nuint)capacity, Alignment);
+        start = Allocate(capacity);
         // Leftovers of this process' heap must never reach a disk.
         NativeMemory.Clear(start, (nuint)capacity);
     }
 
     public int Capacity { get; }
+
+    /// <summary>For the kernel, while a reference is held.</summary>
+    internal long Address => (long)start;
 
     public override Memory<byte> Memory => CreateMemory(0, Capacity);
 
@@ -103,6 +108,21 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         }
 
         Release();
+    }
+
+    /// <summary>In a huge page a MiB is one piece for the kernel and the device, not 256.</summary>
+    static byte* Allocate(int capacity)
+    {
+        if (capacity < HugePageBytes / 2)
+        {
+            return (byte*)NativeMemory.AlignedAlloc((nuint)capacity, Alignment);
+        }
+
+        var lengthBytes = (nuint)Math.Max(capacity, HugePageBytes);
+        var memory = NativeMemory.AlignedAlloc(lengthBytes, HugePageBytes);
+        // Advice: a kernel that does not take it gives small pages.
+        _ = Libc.madvise(memory, lengthBytes, Libc.MADV_HUGEPAGE);
+        return (byte*)memory;
     }
 
     internal void Free()

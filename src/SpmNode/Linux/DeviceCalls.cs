@@ -13,7 +13,7 @@ internal static unsafe class DeviceCalls
     static DeviceCalls() => zeros.GetSpan().Clear();
 
     /// <returns>Null when done, else what went wrong; never throws, the thread of a lane must live.</returns>
-    public static Exception? Perform(int descriptor, string device, DeviceGeometry geometry, DeviceRequest request)
+    public static Exception? Perform(int descriptor, string device, DeviceGeometry geometry, DeviceRequest request, ForcedWrites? forced = null)
     {
         var isBlockDevice = geometry.IsBlockDevice;
         try
@@ -23,6 +23,7 @@ internal static unsafe class DeviceCalls
                 DeviceVerb.Read => Read(descriptor, request, geometry.Grows),
                 DeviceVerb.Write => Write(descriptor, request, durable: false),
                 DeviceVerb.WriteDurable => Write(descriptor, request, durable: true),
+                DeviceVerb.WriteForced => forced?.Write(descriptor, request) ?? Write(descriptor, request, durable: true),
                 DeviceVerb.Flush => Flush(descriptor),
                 DeviceVerb.Zero => Zero(descriptor, request, isBlockDevice, mayPunch: false),
                 DeviceVerb.ZeroPunch => Zero(descriptor, request, isBlockDevice, mayPunch: true),
@@ -37,7 +38,7 @@ internal static unsafe class DeviceCalls
         }
     }
 
-    static IOException Failure(string device, DeviceRequest request, int errno) => errno == EndOfDevice
+    public static IOException Failure(string device, DeviceRequest request, int errno) => errno == EndOfDevice
         ? new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} ended early: the device became smaller. Check the LUN.")
         : new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} failed: {Errno.Text(errno)}. Check the paths to the storage and the kernel log.", errno);
 

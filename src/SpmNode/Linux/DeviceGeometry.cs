@@ -10,6 +10,9 @@ internal sealed record DeviceGeometry(bool IsBlockDevice, int SectorSize, long S
     /// <summary>A file that ends before <see cref="SizeBytes"/>: behind its end it reads as zeros, and a write makes it longer.</summary>
     public bool Grows { get; init; }
 
+    /// <summary>It has a cache, and can write past it (FUA).</summary>
+    public bool ForcesWrites { get; init; }
+
     /// <summary>R13: no data call is longer than this.</summary>
     public const long LongestStepBytes = 32L << 20;
 

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using OvirtSpm.CommonPool.Devices;
+using OvirtSpm.SpmNode.Linux.Rings;
 
 namespace OvirtSpm.SpmNode.Linux;
 
@@ -22,6 +24,9 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     readonly int threads;
     readonly bool inline;
     int outstandingWrites;
+    long writingTicks;
+
+    /// <summary>Its threads, and its requests in rings.</summary>
     int running;
     bool closed;
 
@@ -52,10 +57,15 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     public bool ZeroIsFast => device.Geometry.ZeroIsFast;
 
+    public bool ForcesWrites => device.Geometry.ForcesWrites;
+
     public long DiscardStepBytes => device.Geometry.DiscardStepBytes;
 
     /// <summary>Writes accepted by this lane that have not returned from the kernel.</summary>
     public int OutstandingWrites => Volatile.Read(ref outstandingWrites);
+
+    /// <summary>With it, a thread that has a <see cref="Ring"/> reads, writes and flushes by that, and not by this lane's threads.</summary>
+    internal DevicePlaces? RingPlaces { get; set; }
 
     /// <summary>Closed, and everything it was given has returned.</summary>
     internal bool IsOver => Volatile.Read(ref running) == 0;
@@ -63,19 +73,24 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => ReadAsync(offsetBytes, buffer, CancellationToken.None);
 
     /// <param name="giveUp">Ends the waiting, not the I/O; <paramref name="buffer"/> is not touched afterwards unless it is an <see cref="AlignedBuffer"/>.</param>
-    public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken giveUp)
+    public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken giveUp)
     {
-        Check("A read", offsetBytes, buffer.Length);
-        if (TryGetAligned(buffer, out var own, out var start))
+        if (!TryGetAligned(buffer, out var own, out var start))
         {
-            own.Retain();
-            await Queue(new(DeviceVerb.Read, offsetBytes, buffer.Length, own, start, inline)).WaitAsync(giveUp);
-            return;
+            return ReadByCopyAsync(offsetBytes, buffer, giveUp);
         }
 
+        Check("A read", offsetBytes, buffer.Length);
+        own.Retain();
+        return new(Queue(DeviceVerb.Read, offsetBytes, buffer.Length, own, start).WaitAsync(giveUp));
+    }
+
+    async ValueTask ReadByCopyAsync(long offsetBytes, Memory<byte> buffer, CancellationToken giveUp)
+    {
+        Check("A read", offsetBytes, buffer.Length);
         using var bounce = AlignedBufferPool.Shared.RentAligned(buffer.Length);
         bounce.Retain();
-        await Queue(new(DeviceVerb.Read, offsetBytes, buffer.Length, bounce, 0, inline)).WaitAsync(giveUp);
+        await Queue(DeviceVerb.Read, offsetBytes, buffer.Length, bounce, 0).WaitAsync(giveUp);
         // Here and not on the lane's thread: whoever stopped waiting may use its memory for something else by now.
         bounce.GetSpan()[..buffer.Length].CopyTo(buffer.Span);
     }
@@ -84,20 +99,26 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     public ValueTask WriteDurableAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(DeviceVerb.WriteDurable, offsetBytes, data);
 
-    public ValueTask FlushAsync() => new(Queue(new(DeviceVerb.Flush, 0, 0, null, 0, inline)));
+    /// <inheritdoc cref="ForcedWrites"/>
+    public ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(DeviceVerb.WriteForced, offsetBytes, data);
+
+    /// <summary>How long the lane's threads were in the kernel for anything but reads, since this was last asked.</summary>
+    public TimeSpan TakeWritingTime() => Stopwatch.GetElapsedTime(0, Interlocked.Exchange(ref writingTicks, 0));
+
+    public ValueTask FlushAsync() => new(Queue(DeviceVerb.Flush, 0, 0));
 
     public ValueTask ZeroAsync(long offsetBytes, long lengthBytes, bool mayPunch)
     {
         Check("Zeroing", offsetBytes, lengthBytes);
         RefuseReadOnly();
-        return new(Queue(new(mayPunch ? DeviceVerb.ZeroPunch : DeviceVerb.Zero, offsetBytes, lengthBytes, null, 0, inline)));
+        return new(Queue(mayPunch ? DeviceVerb.ZeroPunch : DeviceVerb.Zero, offsetBytes, lengthBytes));
     }
 
     public ValueTask DiscardAsync(long offsetBytes, long lengthBytes)
     {
         Check("A discard", offsetBytes, lengthBytes);
         RefuseReadOnly();
-        return new(Queue(new(DeviceVerb.Discard, offsetBytes, lengthBytes, null, 0, inline)));
+        return new(Queue(DeviceVerb.Discard, offsetBytes, lengthBytes));
     }
 
     /// <summary>Completes at the first moment when nothing this lane was given writes any more.</summary>
@@ -139,13 +160,13 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         if (TryGetAligned(data, out var own, out var start))
         {
             own.Retain();
-            return new(Queue(new(verb, offsetBytes, data.Length, own, start, inline)));
+            return new(Queue(verb, offsetBytes, data.Length, own, start));
         }
 
         // The copy is the request's own: a caller that timed out may reuse its memory while the kernel still writes.
         var bounce = AlignedBufferPool.Shared.RentAligned(data.Length);
         data.Span.CopyTo(bounce.GetSpan());
-        return new(Queue(new(verb, offsetBytes, data.Length, bounce, 0, inline)));
+        return new(Queue(verb, offsetBytes, data.Length, bounce, 0));
     }
 
     /// <exception cref="ArgumentOutOfRangeException">The range is not whole sectors, or not inside the device.</exception>
@@ -162,8 +183,10 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     static bool TryGetAligned(ReadOnlyMemory<byte> memory, out AlignedBuffer buffer, out int start) =>
         MemoryMarshal.TryGetMemoryManager(memory, out buffer!, out start, out _) && start % AlignedBuffer.Alignment == 0;
 
-    Task Queue(DeviceRequest request)
+    Task Queue(DeviceVerb verb, long offsetBytes, long lengthBytes, AlignedBuffer? buffer = null, int bufferOffset = 0)
     {
+        var ring = RingPlaces is not null && RingRequest.Knows(verb) ? Ring.Current : null;
+        var request = new DeviceRequest(verb, offsetBytes, lengthBytes, buffer, bufferOffset, inline || ring is not null);
         lock (guard)
         {
             if (closed)
@@ -172,16 +195,39 @@ public sealed class DeviceLane : IDataDevice, IDisposable
                 throw new ObjectDisposedException(nameof(DeviceLane), $"The lane '{name}' of {Name} is closed.");
             }
 
-            queue.Enqueue(request);
+            // R8: counted from here on, whoever takes it to the kernel and however long it waits for its turn.
             outstandingWrites += request.Changes ? 1 : 0;
+            if (ring is null)
+            {
+                queue.Enqueue(request);
+            }
+            else
+            {
+                Interlocked.Increment(ref running);
+            }
         }
 
-        pending.Release();
+        if (ring is null)
+        {
+            pending.Release();
+        }
+        else
+        {
+            new RingRequest(ring, RingPlaces!, handle.Descriptor, device, request, FinishAndLeave).Begin();
+        }
+
         return request.Done;
+    }
+
+    void FinishAndLeave(DeviceRequest request, Exception? failure)
+    {
+        Finish(request, failure);
+        Leave();
     }
 
     void Work()
     {
+        using var forced = new ForcedWrites();
         while (true)
         {
             pending.Wait();
@@ -195,10 +241,17 @@ public sealed class DeviceLane : IDataDevice, IDisposable
                 }
             }
 
-            var failure = DeviceCalls.Perform(handle.Descriptor, Name, device.Geometry, request);
+            var began = Stopwatch.GetTimestamp();
+            var failure = DeviceCalls.Perform(handle.Descriptor, Name, device.Geometry, request, forced);
+            Interlocked.Add(ref writingTicks, request.Verb == DeviceVerb.Read ? 0 : Stopwatch.GetTimestamp() - began);
             Finish(request, failure);
         }
 
+        Leave();
+    }
+
+    void Leave()
+    {
         if (Interlocked.Decrement(ref running) == 0)
         {
             handle.DangerousRelease();

@@ -172,6 +172,7 @@ internal static unsafe class DeviceOpening
         return new DeviceGeometry(true, sector, (long)size / sector * sector, ZeroIsFast: HasWriteZeroes(status))
         {
             DiscardStepBytes = DiscardStep(status),
+            ForcesWrites = QueueLimit(status, "fua") is 1,
             Number = $"{status.DeviceMajor}:{status.DeviceMinor}",
         };
     }

@@ -5,6 +5,7 @@ internal enum DeviceVerb
     Read,
     Write,
     WriteDurable,
+    WriteForced,
     Flush,
     Zero,
     ZeroPunch,
@@ -28,6 +29,8 @@ internal sealed class DeviceRequest(DeviceVerb verb, long offsetBytes, long leng
 
     /// <summary>Where in the buffer the bytes are.</summary>
     public int BufferOffset { get; } = bufferOffset;
+
+    public long Address => Buffer!.Address + BufferOffset;
 
     public bool Changes => Verb is not (DeviceVerb.Read or DeviceVerb.Flush);
 

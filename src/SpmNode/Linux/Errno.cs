@@ -10,6 +10,7 @@ internal static class Errno
     public const int EINTR = 4;
     public const int ENXIO = 6;
     public const int EAGAIN = 11;
+    public const int ENOMEM = 12;
     public const int EACCES = 13;
     public const int EBUSY = 16;
     public const int EEXIST = 17;
@@ -25,6 +26,7 @@ internal static class Errno
     public const int EOPNOTSUPP = 95;
     public const int ESTALE = 116;
     public const int EDQUOT = 122;
+    public const int ECANCELED = 125;
 
     /// <returns>"Input/output error (errno 5)"</returns>
     public static string Text(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";

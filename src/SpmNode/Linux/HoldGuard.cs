@@ -79,6 +79,10 @@ sealed class HoldGuard : IDisposable
         return new HoldGuard(() => Launch(arguments), lives, clock, log);
     }
 
+    /// <returns>A program without which <see cref="Start"/> would refuse; null when all are there.</returns>
+    public static string? MissingTool() => Array.Find<string>(
+        ["setsid", "bash", "flock", "dmsetup"], tool => !$"{Environment.GetEnvironmentVariable("PATH")}".Split(':').Any(folder => File.Exists(Path.Combine(folder, tool))));
+
     /// <summary>It has done what there was to do after its node.</summary>
     public Task Ended => shell.WaitForExitAsync();
 

@@ -3,6 +3,7 @@ using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 using OvirtSpm.LvmMetadata;
+using OvirtSpm.SpmNode.Linux.Rings;
 
 namespace OvirtSpm.SpmNode.Linux;
 
@@ -11,6 +12,9 @@ public sealed class Lun : ILun
 {
     /// <summary>QEMU keeps up to 16 requests in flight per disk; more threads than this only queue in the device.</summary>
     const int DataThreads = 8;
+
+    /// <summary>The queue of an iSCSI LUN, and what a gigabit carries in 70 ms.</summary>
+    internal const int RingRequestsMax = 32, RingBytesMax = 8 << 20;
 
     readonly DirectBlockDevice device;
     readonly DeviceLane leases;
@@ -30,7 +34,7 @@ public sealed class Lun : ILun
         this.device = device;
         leases = device.OpenLane("leases");
         metadata = new(() => device.OpenLane("metadata", inline: true));
-        data = new(() => device.OpenLane("data", DataThreads));
+        data = new(() => OpenData(device));
     }
 
     public string Path => device.Path;
@@ -76,6 +80,13 @@ public sealed class Lun : ILun
             closed = true;
             again?.Dispose();
         }
+    }
+
+    internal static DeviceLane OpenData(DirectBlockDevice device)
+    {
+        var lane = device.OpenLane("data", DataThreads);
+        lane.RingPlaces = new DevicePlaces(RingRequestsMax, RingBytesMax);
+        return lane;
     }
 
     DeviceLane OpenAside()

@@ -16,4 +16,11 @@ public sealed class PvArea(DeviceLane lane) : IPvArea
     public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data) => lane.WriteAsync(offsetBytes, data);
 
     public ValueTask FlushAsync() => lane.FlushAsync();
+
+    public bool ForcesWrites => lane.ForcesWrites;
+
+    public ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data) => lane.WriteForcedAsync(offsetBytes, data);
+
+    /// <inheritdoc cref="DeviceLane.TakeWritingTime"/>
+    public TimeSpan TakeWritingTime() => lane.TakeWritingTime();
 }

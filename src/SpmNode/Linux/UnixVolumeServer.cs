@@ -1,5 +1,7 @@
+using System.Net.Sockets;
 using OvirtSpm.Activation;
 using OvirtSpm.Activation.Nbd;
+using OvirtSpm.SpmNode.Linux.Rings;
 using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Linux;
@@ -15,10 +17,30 @@ sealed class UnixVolumeServer : IVolumeServer
     /// <summary>Whose members may open the sockets; null for nobody but this user.</summary>
     public SocketGroup? Guests { get; init; }
 
+    /// <summary>Each connection gets a thread with an io_uring.</summary>
+    public bool UsesRings { get; init; }
+
+    /// <summary>Told when a connection gets none after all, and why.</summary>
+    public Action<string>? NoRing { get; init; }
+
     public IServedVolume Serve(string socketPath, INbdExport export)
     {
         var clients = KeepsClients ? new SocketClients(socketPath) : null;
-        return new Served(NbdServer.Start(socketPath, export, options with { ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo }), clients);
+        var own = options with { ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo, StreamOf = StreamOf };
+        return new Served(NbdServer.Start(socketPath, export, own), clients);
+    }
+
+    public Stream StreamOf(Socket socket)
+    {
+        try
+        {
+            return UsesRings ? new RingStream(socket) : new NetworkStream(socket);
+        }
+        catch (IOException refused)
+        {
+            NoRing?.Invoke(refused.Message);
+            return new NetworkStream(socket);
+        }
     }
 
     sealed class Served(NbdServer server, SocketClients? clients) : IServedVolume

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Prometheus;
@@ -8,6 +9,7 @@ namespace OvirtSpm.SpmNode.Metrics;
 sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
 {
     readonly Lock making = new();
+    readonly ConcurrentDictionary<string, Counter.Child> series = [];
     volatile Metric? metric;
 
     /// <summary>Null unless the instrument is observed.</summary>
@@ -25,6 +27,12 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         }
         // The tags of the first measurement are the metric's labels: an instrument with tags begins with 0 for each known value.
         var into = metric ?? Make([.. tags.ToArray().Select(tag => tag.Key)]);
+        if (into is { Counter: { } counter, Labels: [var label] })
+        {
+            // Twice for each request of a guest: prometheus-net's own search for the series would be a twentieth of its cost.
+            series.GetOrAdd(ValueOf(label, tags), static (labelled, counter) => counter.WithLabels(labelled), counter).Inc(value);
+            return;
+        }
         var values = into.Labels.Length == 0 ? [] : new string[into.Labels.Length];
         for (var at = 0; at < values.Length; at++)
         {
@@ -58,7 +66,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         {
             if (name == label)
             {
-                return Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
+                return value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
             }
         }
         return "";
@@ -82,7 +90,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
     Metric OfCounter(string[] labels)
     {
         var counter = factory.CreateCounter(instrument.Name.EndsWith("_total", StringComparison.Ordinal) ? instrument.Name : $"{instrument.Name}_total", Help, labels);
-        return new(labels, (values, value) => counter.WithLabels(values).Inc(value));
+        return new(labels, (values, value) => counter.WithLabels(values).Inc(value), counter);
     }
 
     Metric OfHistogram(Histogram<double> histogram, string[] labels)
@@ -102,5 +110,5 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         });
     }
 
-    sealed record Metric(string[] Labels, Action<string[], double> Record);
+    sealed record Metric(string[] Labels, Action<string[], double> Record, Counter? Counter = null);
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Text;
 using OvirtSpm.Activation.Nbd;
 using OvirtSpm.CommonPool.Devices;
@@ -8,7 +9,8 @@ using OvirtSpm.Tests.Doubles.Activation;
 
 namespace OvirtSpm.Activation.Tests.Nbd;
 
-public sealed class NbdProtocolTests : IAsyncDisposable
+/// <summary>What holds of a connection, whatever reads and writes its socket.</summary>
+public abstract class NbdProtocolTests : IAsyncDisposable
 {
     const int KiB = 1024;
     const uint Ack = 1, Unsupported = 0x80000001, Invalid = 0x80000003, Unknown = 0x80000006, BlockSizeRequired = 0x80000008, TooBig = 0x80000009;
@@ -498,10 +500,12 @@ public sealed class NbdProtocolTests : IAsyncDisposable
         Assert.Equal((0u, 1ul), await next.SimpleReplyAsync());
     }
 
+    protected abstract Stream StreamOf(Socket socket);
+
     VolumeExport Serve(int sectorSize = 512, bool readOnly = false, NbdServerOptions? options = null)
     {
         var export = Export(sectorSize, readOnly);
-        servers.Add(NbdServer.Start(SocketPath, export, options));
+        servers.Add(NbdServer.Start(SocketPath, export, (options ?? new()) with { StreamOf = StreamOf }));
         return export;
     }
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using OvirtSpm.Activation;
-using OvirtSpm.Activation.Nbd;
 using OvirtSpm.SpmNode.Linux;
 
 namespace OvirtSpm.Interop.Nbd;
@@ -74,11 +73,11 @@ internal sealed class NbdServerProcess : IDisposable
             Thread.Yield();
         }
 
-        using var lane = device.OpenLane("data", threads: 8);
+        using var lane = Lun.OpenData(device);
         var export = new VolumeExport(
             new("vol", device.SizeBytes), new([new(lane, 0, device.SizeBytes)], 1, 1), 512,
             new GrowthCallback((_, _) => Task.FromResult(GrowthAnswer.PoolFull)), BootTimeProvider.Instance);
-        _ = NbdServer.Start(Path.Combine(directory, "v.sock"), export, new() { Memory = AlignedBufferPool.Shared });
+        _ = new UnixVolumeServer { UsesRings = true }.Serve(Path.Combine(directory, "v.sock"), export);
         Console.WriteLine("serving");
         // Ends with the test that started it, however that ends.
         Console.In.ReadToEnd();

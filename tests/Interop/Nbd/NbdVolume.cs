@@ -39,7 +39,7 @@ internal sealed class NbdVolume : IAsyncDisposable
         }
 
         device = DirectBlockDevice.Open(LunPath, sectorSize: sectorSize);
-        lane = device.OpenLane("data", threads: 8);
+        lane = Lun.OpenData(device);
         Export = new(
             new("vol", maximumBytes) { HoldLimit = holdLimit ?? TimeSpan.FromSeconds(20), PassTrims = passTrims },
             NextTable(extents),
@@ -76,7 +76,7 @@ internal sealed class NbdVolume : IAsyncDisposable
 
     public string Beside(string name) => Path.Combine(directory, name);
 
-    public void Start() => server = NbdServer.Start(SocketPath, Export, new() { Memory = AlignedBufferPool.Shared });
+    public void Start() => server = NbdServer.Start(SocketPath, Export, new() { Memory = AlignedBufferPool.Shared, StreamOf = new UnixVolumeServer { UsesRings = true }.StreamOf });
 
     public Task<bool> StopAsync() => server!.StopAsync(TimeSpan.FromSeconds(20));
 

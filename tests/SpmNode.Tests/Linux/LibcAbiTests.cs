@@ -14,6 +14,7 @@ public class LibcAbiTests
         #include <time.h>
         #include <errno.h>
         #include <signal.h>
+        #include <sys/mman.h>
         #include <sys/uio.h>
         #include <sys/socket.h>
         #include <sys/stat.h>
@@ -50,7 +51,7 @@ public class LibcAbiTests
             SAY("F_OFD_GETLK", F_OFD_GETLK); SAY("F_OFD_SETLK", F_OFD_SETLK);
             SAY("F_RDLCK", F_RDLCK); SAY("F_WRLCK", F_WRLCK); SAY("F_UNLCK", F_UNLCK); SAY("SEEK_SET", SEEK_SET);
             SAY("SEEK_DATA", SEEK_DATA); SAY("SEEK_HOLE", SEEK_HOLE); SAY("ENXIO", ENXIO);
-            SAY("RWF_DSYNC", RWF_DSYNC); SAY("FALLOC_FL_KEEP_SIZE", FALLOC_FL_KEEP_SIZE);
+            SAY("MADV_HUGEPAGE", MADV_HUGEPAGE); SAY("RWF_DSYNC", RWF_DSYNC); SAY("FALLOC_FL_KEEP_SIZE", FALLOC_FL_KEEP_SIZE);
             SAY("FALLOC_FL_PUNCH_HOLE", FALLOC_FL_PUNCH_HOLE); SAY("FALLOC_FL_ZERO_RANGE", FALLOC_FL_ZERO_RANGE);
             SAY("BLKSSZGET", BLKSSZGET); SAY("BLKDISCARD", BLKDISCARD); SAY("BLKZEROOUT", BLKZEROOUT); SAY("BLKGETSIZE64", BLKGETSIZE64);
             SAY("CLOCK_BOOTTIME", CLOCK_BOOTTIME); SAY("AT_EMPTY_PATH", AT_EMPTY_PATH); SAY("-AT_FDCWD", -AT_FDCWD);
@@ -109,7 +110,7 @@ public class LibcAbiTests
             ["F_OFD_GETLK"] = Libc.F_OFD_GETLK, ["F_OFD_SETLK"] = Libc.F_OFD_SETLK,
             ["F_RDLCK"] = (ulong)Libc.F_RDLCK, ["F_WRLCK"] = (ulong)Libc.F_WRLCK, ["F_UNLCK"] = (ulong)Libc.F_UNLCK, ["SEEK_SET"] = (ulong)Libc.SEEK_SET,
             ["SEEK_DATA"] = Libc.SEEK_DATA, ["SEEK_HOLE"] = Libc.SEEK_HOLE, ["ENXIO"] = Errno.ENXIO,
-            ["RWF_DSYNC"] = Libc.RWF_DSYNC, ["FALLOC_FL_KEEP_SIZE"] = Libc.FALLOC_FL_KEEP_SIZE,
+            ["MADV_HUGEPAGE"] = Libc.MADV_HUGEPAGE, ["RWF_DSYNC"] = Libc.RWF_DSYNC, ["FALLOC_FL_KEEP_SIZE"] = Libc.FALLOC_FL_KEEP_SIZE,
             ["FALLOC_FL_PUNCH_HOLE"] = Libc.FALLOC_FL_PUNCH_HOLE, ["FALLOC_FL_ZERO_RANGE"] = Libc.FALLOC_FL_ZERO_RANGE,
             ["BLKSSZGET"] = Libc.BLKSSZGET, ["BLKDISCARD"] = Libc.BLKDISCARD, ["BLKZEROOUT"] = Libc.BLKZEROOUT, ["BLKGETSIZE64"] = Libc.BLKGETSIZE64,
             ["CLOCK_BOOTTIME"] = Libc.CLOCK_BOOTTIME, ["AT_EMPTY_PATH"] = Libc.AT_EMPTY_PATH, ["-AT_FDCWD"] = (ulong)-Libc.AT_FDCWD,

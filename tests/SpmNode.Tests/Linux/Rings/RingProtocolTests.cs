@@ -1,0 +1,18 @@
+using System.Net.Sockets;
+using OvirtSpm.Activation.Tests.Nbd;
+using OvirtSpm.SpmNode.Linux.Rings;
+
+namespace OvirtSpm.SpmNode.Tests.Linux.Rings;
+
+/// <summary>All that holds of a connection holds with a ring.</summary>
+public class RingProtocolTests : NbdProtocolTests
+{
+    public RingProtocolTests() => Assert.SkipWhen(Ring.WhyNot() is not null, "io_uring: this kernel or container refuses it");
+
+    protected override Stream StreamOf(Socket socket) => new RingStream(socket);
+
+    public sealed class AsOnOlderKernels : RingProtocolTests
+    {
+        protected override Stream StreamOf(Socket socket) => new RingStream(socket, plain: true);
+    }
+}
