@@ -13,7 +13,7 @@ static class ManualVerb
         var verb = new Command("manual", "Write manual pages, completion for bash, zsh and fish, and an example of node.json. The Debian package has them.") { directory };
         verb.SetAction(parsed => SpmCommand.GuardAsync(() =>
         {
-            var written = Write(parsed.RootCommandResult.Command, parsed.GetValue(directory)!);
+            var written = Write(SpmCommand.Create(), parsed.GetValue(directory)!);
             Console.Out.WriteLine($"{written} files written below {parsed.GetValue(directory)}");
             return Task.FromResult(0);
         }));

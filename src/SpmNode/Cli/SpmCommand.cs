@@ -11,33 +11,47 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <remarks>0 done · 1 refused or failed, the reason on stderr · 2 wrong usage; <see cref="Failures"/> has more for who asks. stdout carries only what was asked for.</remarks>
 public static class SpmCommand
 {
-    internal static RootCommand Create() => new("A storage pool manager for virtual machines on shared block storage.")
+    static readonly OrderedDictionary<string, Func<Command>> groups = new()
     {
-        InitVerbs.Init(),
-        InitVerbs.Join(),
-        DoctorVerb.Create(),
-        DomainVerbs.Create(),
-        VolumeVerbs.Create(),
-        TemplateVerbs.Create(),
-        ImageVerbs.Create(),
-        MetadataVerbs.Create(),
-        LeaseVerbs.Create(),
-        JournalVerbs.Create(),
-        EventsVerb.Create(),
-        TaskVerbs.Create(),
-        NodeCommands.CreateNode(),
-        NodeCommands.CreateStatus(),
-        HostCommands.Create(),
-        AccessVerbs.Create(),
-        GuestVerbs.Create(),
-        DemoVerb.Create(),
-        BenchVerbs.Create(),
-        ManualVerb.Create(),
+        ["init"] = InitVerbs.Init,
+        ["join"] = InitVerbs.Join,
+        ["doctor"] = DoctorVerb.Create,
+        ["domain"] = DomainVerbs.Create,
+        ["volume"] = VolumeVerbs.Create,
+        ["template"] = TemplateVerbs.Create,
+        ["image"] = ImageVerbs.Create,
+        ["metadata"] = MetadataVerbs.Create,
+        ["lease"] = LeaseVerbs.Create,
+        ["journal"] = JournalVerbs.Create,
+        ["events"] = EventsVerb.Create,
+        ["task"] = TaskVerbs.Create,
+        ["node"] = NodeCommands.CreateNode,
+        ["status"] = NodeCommands.CreateStatus,
+        ["host"] = HostCommands.Create,
+        ["access"] = AccessVerbs.Create,
+        ["guest"] = GuestVerbs.Create,
+        ["demo"] = DemoVerb.Create,
+        ["bench"] = BenchVerbs.Create,
+        ["manual"] = ManualVerb.Create,
     };
+
+    /// <param name="first">The first word that was typed. If it names a group, the others are not built: compiling them is most of a short command's time.</param>
+    internal static RootCommand Create(string first = "")
+    {
+        var root = new RootCommand("A storage pool manager for virtual machines on shared block storage.");
+        foreach (var name in groups.Keys)
+        {
+            if (name == first || !groups.ContainsKey(first))
+            {
+                root.Add(groups[name]());
+            }
+        }
+        return root;
+    }
 
     public static async Task<int> RunAsync(string[] arguments)
     {
-        var parsed = Create().Parse(arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
+        var parsed = Create(arguments is [var first, ..] ? first : "").Parse(arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
         Failures.UseJson(parsed.CommandResult.Children.OfType<OptionResult>().Any(option => option is { Implicit: false, Option.Name: "--json" }));
         if (parsed.Errors.Count > 0)
         {

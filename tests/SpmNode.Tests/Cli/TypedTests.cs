@@ -6,6 +6,10 @@ namespace OvirtSpm.SpmNode.Tests.Cli;
 /// What fingers type is understood, or refused with the reason.
 public sealed class TypedTests
 {
+    [Fact]
+    public void The_first_word_builds_its_group_of_commands_and_no_other() =>
+        Assert.All(SpmCommand.Create().Subcommands, group => Assert.Equal(group.Name, Assert.Single(SpmCommand.Create(group.Name).Subcommands).Name));
+
     [Theory]
     [InlineData("127.0.0.1:7403", "http://127.0.0.1:7403")]
     [InlineData("host1", "http://host1:7400")]
