@@ -20,7 +20,7 @@ sealed partial class VolumeActivator
 
     void RefuseMappedExclusive(bool exclusive)
     {
-        if (exclusive && Mapped is { MapsNew: true })
+        if (exclusive && Mapped is { MapsNew: true, IsOptional: false })
         {
             // R12: nobody asks the deadline before a write that goes straight to the kernel.
             throw Refusal.Invalid("a volume that is activated through device-mapper could take writes after its lease has ended, so it cannot be exclusive: start the node with --activation nbd.");

@@ -299,13 +299,15 @@ sealed partial class VolumeActivator(
         }
     }
 
-    async Task<ActiveVolume> ServeAsync(VolumeGroup group, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null)
+    /// <param name="again">A former life of this node had it active. If that left no map, a guest may wait at its socket.</param>
+    async Task<ActiveVolume> ServeAsync(VolumeGroup group, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false)
     {
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
         var maximum = DomainView.MaximumBytes(volume, group.ExtentSizeBytes);
         // What a raw LV has beyond its disk was not zeroed yet: an extend was cut short.
         var size = volume.Slot is { Format: VolumeFormat.Raw } ? maximum : Math.Max(maximum, volume.AllocatedBytes);
-        if (Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv))
+        if (Mapped is { } mapped && group.Find(volume.Name) is { } lv
+            && mapped.Wants(group, lv, suits: lease is null && table.Devices.All(device => device.Number is not null) && (!again || mapped.Has(group, lv))))
         {
             if (lease is not null)
             {

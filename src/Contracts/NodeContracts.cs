@@ -43,7 +43,19 @@ public sealed record StatusReply(
     bool PassesOn = false,
     DateTimeOffset? Time = null,
     IReadOnlyList<WarningReply>? Ranked = null,
-    string Kind = "block");
+    string Kind = "block",
+    DataPathReply? DataPath = null);
+
+/// <summary>The way of guests' reads and writes to a LUN.</summary>
+/// <param name="Activation">Of the next volume: <c>dm</c> or <c>nbd</c>.</param>
+/// <param name="Nbd">What serves the sockets: <c>io_uring</c> or <c>threads</c>.</param>
+/// <param name="WhyNotDm">Where the node had the choice.</param>
+public sealed record DataPathReply(string Activation, string Nbd, string? WhyNotDm, string? WhyNotIoUring)
+{
+    public string Describe() => Activation == "dm"
+        ? "mapped by the kernel"
+        : $"NBD by {Nbd}{(WhyNotIoUring is null ? "" : $" ({WhyNotIoUring})")}{(WhyNotDm is null ? "" : $"; not mapped by the kernel, because {WhyNotDm}")}";
+}
 
 /// <param name="Level"><c>bad</c>: guests stand or soon will · <c>care</c>: somebody should look · <c>note</c>: known, and no news.</param>
 public sealed record WarningReply(string Level, string Text)

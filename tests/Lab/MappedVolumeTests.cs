@@ -3,13 +3,16 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Activation by device-mapper in a real kernel, beside stock lvm2 and dmsetup.</summary>
-[Collection(nameof(SharedPool))]
-public class MappedVolumeTests(SharedPool shared, ITestOutputHelper output)
+public class MappedVolumeTests(ITestOutputHelper output)
 {
     private const long MiB = 1 << 20;
 
     [Fact]
-    public Task What_we_map_is_LVMs_own_in_a_kernel_with_sectors_of_512_bytes() => shared.UseAsync(pool => WalkAsync(pool));
+    public async Task What_we_map_is_LVMs_own_in_a_kernel_with_sectors_of_512_bytes()
+    {
+        await using var pool = await LabPool.CreateAsync(1);
+        await WalkAsync(pool);
+    }
 
     [Fact(Explicit = true)]
     public async Task What_we_map_is_LVMs_own_in_a_kernel_with_sectors_of_4096_bytes()

@@ -17,9 +17,14 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     /// <summary>Writes behind the end of what is activated from now on wait for space; else they fail, and the guest pauses.</summary>
     public bool HoldsNew { get; init; }
 
+    /// <summary>A volume that a map does not suit is served on a socket instead of being refused.</summary>
+    public bool IsOptional { get; init; }
+
+    public bool Has(VolumeGroup group, LogicalVolume volume) => Find(group, volume) is not null;
+
     /// <summary>Is it to be mapped, or does a guest of a former life of this node have it open as a map?</summary>
-    public bool Wants(VolumeGroup group, LogicalVolume volume) =>
-        mapsNew || !TailStack.TryRemove(mapper, MapIdentity.Of(group, volume)) || Find(group, volume) is { OpenCount: > 0 };
+    public bool Wants(VolumeGroup group, LogicalVolume volume, bool suits) =>
+        (mapsNew && (suits || !IsOptional)) || !TailStack.TryRemove(mapper, MapIdentity.Of(group, volume)) || Find(group, volume) is { OpenCount: > 0 };
 
     /// <summary>As <see cref="Open"/>, on a thread that udev, or a device that does not answer, may keep waiting.</summary>
     /// <param name="writtenBytes">Behind as many bytes nothing of the volume is in use. Asked only while nobody has it open.</param>

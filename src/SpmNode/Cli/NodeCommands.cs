@@ -58,6 +58,7 @@ static class NodeCommands
                 .. status.Space is { } space ? SpaceVerb.Rows(space) : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : $"ask the SPM{(status.LeaderName is { } spm ? $": --on {spm}" : "")}"]],
                 ["timeouts", $"T = {status.IoTimeoutSeconds:0} s, W = {status.WatchdogTimeoutSeconds:0} s: failover at most {status.FailoverBoundSeconds:0.#} s"],
                 ["watchdog", status.Watchdog],
+                .. status.DataPath is { } path ? [["guests' disks", path.Describe()]] : Array.Empty<string[]>(),
                 .. (status.Multipath ?? []).Select(lun => new[] { "paths", $"{lun.Device}: {string.Join(", ", lun.Paths.Select(path => path.Usable ? path.Name : path.Name + " failed"))}; without any, I/O waits {(lun.QueueSeconds is { } wait ? $"{wait:0} s" : "for a time that is not known")}" }),
                 ["commits", $"{status.Commits}, {status.CommittedRequests} requests in them"],
                 .. Active(status),

@@ -27,7 +27,7 @@ static class NodeSettings
     static readonly Option<int?> messagesPort = new("--messages-port") { Description = "port for messages between hosts; 0 lets the kernel choose" };
     static readonly Option<string?> state = new("--state") { Description = "directory for what must survive the process" };
     static readonly Option<int?> sectorSize = new("--sector-size") { Description = "for a file: 512 or 4096" };
-    static readonly Option<string?> activation = new("--activation") { Description = "nbd (this node serves volumes on sockets) or dm (the kernel maps them, as LVM does)" };
+    static readonly Option<string?> activation = new("--activation") { Description = "nbd (this node serves volumes on sockets), dm (the kernel maps them, as LVM does) or auto (dm with --tail where host and LUN allow it, else nbd)" };
     static readonly Option<bool?> tail = new("--tail") { Description = "with dm: writes behind the end of a volume wait for space, too, instead of pausing the guest" };
     static readonly Option<string?> watchdog = new("--watchdog") { Description = "none (unsafe), wdmd, or a device such as /dev/watchdog" };
     static readonly Option<string?> sleep = new("--sleep") { Description = "logind (hand over before this machine sleeps) or none" };
@@ -111,11 +111,11 @@ static class NodeSettings
         {
             throw Refusal.Invalid($"a hold limit of {options.HoldLimitSeconds} s is refused: give 0 to 110, 20 is usual. Guests with SATA or IDE disks stand still when a write waits for 30 s, and after 120 s any guest takes its disk for dead.");
         }
-        if (options.Activation is not ("nbd" or "dm"))
+        if (options.Activation is not ("nbd" or "dm" or "auto"))
         {
-            throw Refusal.Invalid($"'{options.Activation}' is no way to activate volumes: give --activation nbd or dm.");
+            throw Refusal.Invalid($"'{options.Activation}' is no way to activate volumes: give --activation nbd, dm or auto.");
         }
-        if (options.Tail && options.Activation != "dm")
+        if (options.Tail && options.Activation == "nbd")
         {
             throw Refusal.Invalid("--tail is for volumes that the kernel maps: give --activation dm with it. With nbd writes behind the end always wait.");
         }

@@ -45,6 +45,7 @@ static class NodeComposition
         node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
             Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history, Openings = [.. Openings(options)], Paths = parts.Paths,
+            DataPath = parts.DataPath,
         };
         node.SleepWatch = Sleep(options, ground, node.Sleep, log);
         metrics.Readings = () => Read(node);

@@ -54,8 +54,12 @@ sealed class NodeOptions
     [Description("directory for the sockets of active volumes; by default /run/spm, or run in a state directory of your own")]
     public string? RunDirectory { get; set; }
 
-    /// <summary><c>nbd</c>: this node serves volumes on sockets. <c>dm</c>: the kernel maps them, as LVM does.</summary>
+    /// <summary><c>nbd</c>: this node serves volumes on sockets. <c>dm</c>: the kernel maps them, as LVM does. <c>auto</c>: <c>dm</c> with its tail wherever that can be had.</summary>
     public string Activation { get; set; } = "nbd";
+
+    /// <summary>Serve sockets by io_uring where the kernel allows it.</summary>
+    [Description("serve guests' sockets by io_uring where the kernel allows it; false: by threads, which is slower")]
+    public bool Ring { get; set; } = true;
 
     /// <summary>R21: <c>none</c> (unsafe), <c>wdmd</c>, or the path of a watchdog device such as <c>/dev/watchdog</c>.</summary>
     public string Watchdog { get; set; } = "none";

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Guests;
 using OvirtSpm.SpmNode.Metrics;
@@ -38,6 +39,9 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
 
     /// <summary>Null where nobody looks after the paths to the storage.</summary>
     public BlockDomain.Paths.PathWatch? Paths { get; init; }
+
+    /// <summary>Null where guests open files themselves.</summary>
+    public DataPathReply? DataPath { get; init; }
 
     /// <summary>Runs beside the node: sees to writes that wait when the node does not; null where none do.</summary>
     public Func<IDisposable?> Guard { get; init; } = () => null;

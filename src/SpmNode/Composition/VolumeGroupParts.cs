@@ -1,5 +1,4 @@
 using OvirtSpm.Activation;
-using OvirtSpm.Activation.Mapped;
 using OvirtSpm.BlockDomain;
 using OvirtSpm.BlockDomain.Paths;
 using OvirtSpm.BlockPool;
@@ -23,7 +22,8 @@ static class VolumeGroupParts
     {
         var (options, membership, metrics, history, log) = (node.Options, node.Membership, node.Metrics, node.History, node.Log);
         var identity = membership.Identity;
-        var mapped = Maps(options, domain);
+        var way = new GuestPath(options, domain.Uuid, isBlockDevice: domain.Lun.Data.Number is not null, log);
+        var mapped = way.Maps;
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
         {
             IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false,
@@ -38,7 +38,7 @@ static class VolumeGroupParts
             OnObjection = () => metrics.PeerRefused("answer"),
         };
         activator = new VolumeActivator(
-            domain, membership, maps, new UnixVolumeServer { KeepsClients = true, Guests = node.GuestGroup }, volume => growth.ForHeldWrites(volume, size => guests!.Grew(new VolumeKey(domain.Uuid, volume), size)),
+            domain, membership, maps, way.Server(node.GuestGroup), volume => growth.ForHeldWrites(volume, size => guests!.Grew(new VolumeKey(domain.Uuid, volume), size)),
             node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log) { Mapped = mapped };
         guests = new GuestService(
             path => new UnixQmpTransport(path), path => activator.FindBySocket(path) is { } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
@@ -52,7 +52,7 @@ static class VolumeGroupParts
         var volumes = new VolumeGroupHost(domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice, Counters(node, domain, space), log) { Paths = paths };
         return new KindParts(volumes, guests, growth.Refusals)
         {
-            Space = space, Paths = paths, Guard = () => GuardHolds(options, domain, activator, log),
+            Space = space, Paths = paths, DataPath = way.Describe(), Guard = () => GuardHolds(options, domain, activator, log),
         };
     }
 
@@ -64,6 +64,10 @@ static class VolumeGroupParts
             OnCommit = (requests, took) =>
             {
                 metrics.Committed(took, requests);
+                if (domain.Lun.Metadata is PvArea device)
+                {
+                    metrics.CommitStorage.Record(device.TakeWritingTime().TotalSeconds);
+                }
                 node.Health.Committed(took);
             },
             OnForeignWrite = () =>
@@ -85,14 +89,9 @@ static class VolumeGroupParts
         };
     }
 
-    /// <summary>Looked at also where nothing is mapped: a former life of this node may have mapped what its guests still have open.</summary>
-    static VolumeMaps? Maps(NodeOptions options, PoolDomain domain) => options.Activation == "dm"
-        ? new VolumeMaps(DeviceMapper.OpenFor(domain.Uuid), mapsNew: true, ThisHost.BootClock) { HoldsNew = options.Tail }
-        : DeviceMapper.TryOpen() is { } mapper ? new VolumeMaps(mapper, mapsNew: false, ThisHost.BootClock) : null;
-
     /// <returns>Null where nothing waits that this process does not serve itself.</returns>
     static HoldGuard? GuardHolds(NodeOptions options, PoolDomain domain, VolumeActivator activator, Microsoft.Extensions.Logging.ILogger log) =>
-        options.Activation == "dm" && (options.Tail || activator.Mapped?.HasHolds(domain.Group.Uuid) == true)
+        activator.Mapped is { MapsNew: true } mapped && (mapped.HoldsNew || mapped.HasHolds(domain.Group.Uuid))
         ? HoldGuard.Start(
             TimeSpan.FromSeconds(options.HoldLimitSeconds), DeviceMapper.LockOf(domain.Uuid), LvmDeviceName.UuidsOf(domain.Group.Uuid),
             () => activator.HasRestored, ThisHost.BootClock, log)

@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Machine;
 /// <summary>The settings of this host's node, as <c>spm init</c> and <c>spm join</c> write them.</summary>
 /// <param name="Lun">By a name that does not change with the order in which disks are found.</param>
 /// <param name="Name">Null: the machine's own.</param>
-sealed record HostSettings(string Lun, string? Name, string Listen, string Watchdog)
+sealed record HostSettings(string Lun, string? Name, string Listen, string Watchdog, string Activation = "auto")
 {
     /// <summary>Where the service reads them.</summary>
     public const string DefaultFile = "/etc/spm/node.json";

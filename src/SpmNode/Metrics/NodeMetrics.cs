@@ -39,6 +39,7 @@ public sealed class NodeMetrics : IDisposable
         CommitsUnacknowledged = meter.CreateCounter<long>(
             "spm_commits_unacknowledged_total", null, "Metadata commits of unknown outcome: written, but not known to be durable before the deadline.");
         CommitDuration = Histogram("spm_commit_seconds", "s", IoSeconds, "Time one metadata commit took, from its first write to its last flush.");
+        CommitStorage = Histogram("spm_commit_storage_seconds", "s", IoSeconds, "Time the LUN took to write and flush metadata and journal, for each commit.");
         CommitRequests = Histogram("spm_commit_requests", null, Requests, "Requests that went into one commit.");
         Extends = meter.CreateCounter<long>("spm_extends_total", null, "Extend requests answered, by outcome.");
         // Prometheus sees no increase in a series that begins with its first event. Who may not ask is refused before any of this.
@@ -98,6 +99,8 @@ public sealed class NodeMetrics : IDisposable
     public Counter<long> CommitsUnacknowledged { get; }
 
     public Histogram<double> CommitDuration { get; }
+
+    public Histogram<double> CommitStorage { get; }
 
     public Histogram<double> CommitRequests { get; }
 

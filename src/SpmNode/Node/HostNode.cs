@@ -53,6 +53,9 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
     /// <summary>Follows the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 
+    /// <summary>Null where guests open files themselves.</summary>
+    public DataPathReply? DataPath { get; init; }
+
     /// <summary>Told what happens to the pool.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 

@@ -72,7 +72,7 @@ sealed class NodeService : INodeService
             node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
             node.Paths?.Current.Select(device => device.Describe()).ToList(),
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
-            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings);
+            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath);
     }
 
     public async Task<IReadOnlyList<HostReply>> HostsAsync()

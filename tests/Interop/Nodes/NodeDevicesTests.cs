@@ -106,7 +106,7 @@ public sealed class NodeDevicesTests
         }
     }
 
-    static string Sparse(string path, long bytes)
+    internal static string Sparse(string path, long bytes)
     {
         using var file = File.Create(path);
         file.SetLength(bytes);

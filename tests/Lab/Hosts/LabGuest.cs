@@ -57,9 +57,9 @@ internal sealed class LabGuest
     public async Task GoOnAsync(LabNode node)
     {
         Node = node;
-        await node.DoAsync("POST", $"/v1/volumes/{Volume}/activate");
+        var device = (await node.ActivateAsync(Volume))["filename"];
         File.Delete($"{_directory}/stop");
-        _running = node.Host.RunAsync($"cd {_directory}; n={Written}; device={await LabPool.DeviceAsync(node, Volume)}\n{Loop}", TimeSpan.FromHours(1));
+        _running = node.Host.RunAsync($"cd {_directory}; n={Written}; device={device}\n{Loop}", TimeSpan.FromHours(1));
         await WritesOnAsync();
     }
 

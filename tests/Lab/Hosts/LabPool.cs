@@ -26,11 +26,11 @@ internal sealed class LabPool : IAsyncDisposable
 
     /// <param name="watchdog">Of each host.</param>
     /// <param name="options">Of each node, which maps its volumes.</param>
-    public static async Task<LabPool> CreateAsync(int hosts, string watchdog = "none", string options = "", int sectorSize = 512)
+    public static async Task<LabPool> CreateAsync(int hosts, string watchdog = "none", string options = "", int sectorSize = 512, string activation = "dm")
     {
         var run = LabRun.Create();
         var lun = run.CreateLun("lun", 24L << 30, sectorSize);
-        var pool = new LabPool(run, lun, Device, $"--activation dm --watchdog {watchdog} {options}", number => run.BootAsync(number, lun));
+        var pool = new LabPool(run, lun, Device, $"--activation {activation} --watchdog {watchdog} {options}", number => run.BootAsync(number, lun));
         try
         {
             await pool.StartAsync(Enumerable.Range(1, hosts), $"--watchdog-timeout {(watchdog == "none" ? 0 : WatchdogTimeout)} --extent-size 8M");

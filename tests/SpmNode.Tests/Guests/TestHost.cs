@@ -22,9 +22,9 @@ sealed class TestHost : IVolumeServer, IClusterTransport
 {
     readonly ManualClock clock = new();
 
-    TestHost(MemoryLun lun, PoolDomain domain, int hostId, IDeviceMapper? mapper, bool holds)
+    TestHost(MemoryLun lun, PoolDomain domain, int hostId, IDeviceMapper? mapper, bool holds, bool auto)
     {
-        var mapped = mapper is null ? null : new VolumeMaps(mapper, mapsNew: true, clock) { HoldsNew = holds };
+        var mapped = mapper is null ? null : new VolumeMaps(mapper, mapsNew: true, clock) { HoldsNew = holds, IsOptional = auto };
         (Lun, Domain) = (lun, domain);
         var identity = new HostIdentity(hostId, $"host{hostId}", $"/{hostId}", TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, "http://127.0.0.1:1", "test");
         Membership = new Membership(domain, identity, new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero), clock, new TestChoice());
@@ -54,9 +54,9 @@ sealed class TestHost : IVolumeServer, IClusterTransport
 
     /// <param name="mapper">The kernel of its machine, when it maps volumes.</param>
     /// <param name="holds">What comes behind the end of those waits.</param>
-    public static async Task<TestHost> JoinAsync(MemoryLun lun, int hostId, IDeviceMapper? mapper = null, bool holds = false)
+    public static async Task<TestHost> JoinAsync(MemoryLun lun, int hostId, IDeviceMapper? mapper = null, bool holds = false, bool auto = false)
     {
-        var host = new TestHost(lun, await PoolDomain.OpenAsync(lun), hostId, mapper, holds);
+        var host = new TestHost(lun, await PoolDomain.OpenAsync(lun), hostId, mapper, holds, auto);
         var join = host.Membership.JoinAsync(CancellationToken.None);
         await host.PassUntilDoneAsync(join);
         return host;

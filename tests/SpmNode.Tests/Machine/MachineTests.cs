@@ -83,7 +83,7 @@ public sealed class MachineTests : IDisposable
         var path = Path.Combine(root, "etc", "spm", "node.json");
         HostSettings.RefuseSecond(path);
         new HostSettings("wwid:3600", null, "192.0.2.1:7400", "none").Write(path);
-        Assert.Equal("{\n  \"lun\": \"wwid:3600\",\n  \"listen\": \"192.0.2.1:7400\",\n  \"watchdog\": \"none\"\n}\n", File.ReadAllText(path));
+        Assert.Equal("{\n  \"lun\": \"wwid:3600\",\n  \"listen\": \"192.0.2.1:7400\",\n  \"watchdog\": \"none\",\n  \"activation\": \"auto\"\n}\n", File.ReadAllText(path));
         Assert.Contains("set up already", Assert.Throws<Refusal>(() => HostSettings.RefuseSecond(path)).Message, StringComparison.Ordinal);
     }
 

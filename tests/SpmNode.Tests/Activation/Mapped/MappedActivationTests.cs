@@ -289,6 +289,23 @@ public class MappedActivationTests
         Assert.Equal(0, kernel.Count);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_that_comes_back_with_auto_serves_a_guest_where_it_was_served(bool wasMapped)
+    {
+        var (lun, volume, _) = await VolumeAsync();
+        var host = await TestHost.JoinAsync(lun, 2, wasMapped ? kernel : null);
+        var before = await host.Activator.ActivateAsync(volume, readOnly: false);
+        await host.Activator.CloseAsync();
+        var next = await TestHost.JoinAsync(lun, 2, kernel, auto: true);
+        await next.Activator.RestoreAsync();
+        Assert.Equal(before.BlockDevice, Assert.Single(next.Activator.Active).BlockDevice);
+
+        await next.Activator.DeactivateAsync(before.Volume);
+        Assert.True((await next.Activator.ActivateAsync(volume, readOnly: false)).Export.OutlivesNode);
+    }
+
     const long Extent = 128L << 20;
 
     async Task<(TestHost Host, ActiveVolume Active, TestTerm Term)> ActiveAsync()
