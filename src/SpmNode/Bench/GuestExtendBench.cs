@@ -29,9 +29,7 @@ static class GuestExtendBench
         Leftovers.Remove(progress);
         using var run = RunDirectory.Create(null, NeededBytes);
         using var children = new ChildProcesses(run);
-        var lun = await BenchDomain.CreateAsync(run, children, "lun", LunBytes, ["--extent-size", $"{ExtentBytes}"], stop);
-        using var node = await NodeProcess.StartAsync(children, run, lun, hostId: 1, stop);
-        await WaitForLeaderAsync(node, stop);
+        using var node = await BenchDomain.LeadAsync(run, children, LunBytes, ["--extent-size", $"{ExtentBytes}"], stop);
 
         List<DemoGuest> guests = [];
         List<Task> writing = [];
@@ -42,6 +40,7 @@ static class GuestExtendBench
                 guests.Add(await DemoGuest.StartAsync(children, run, node, $"guest{number}", VirtualBytes, plan, stop));
             }
             progress($"{Guests} guests are ready");
+            var before = await NodeFigures.ReadAsync(node, stop);
             foreach (var guest in guests)
             {
                 writing.Add(guest.Writer.RunAsync(Task.CompletedTask, stop));
@@ -51,6 +50,7 @@ static class GuestExtendBench
             guests.ForEach(guest => guest.Writer.FinishEarly());
             await Task.WhenAll(writing);
             var latencies = await LatenciesAsync(node, stop);
+            var storage = (await NodeFigures.ReadAsync(node, stop)).MeanMilliseconds("spm_commit_storage_seconds", before);
             foreach (var guest in guests)
             {
                 await guest.ShutDownAsync(stop);
@@ -58,7 +58,7 @@ static class GuestExtendBench
             await node.Process.EndAsync(TimeSpan.FromSeconds(20));
             return new(
                 latencies.Count, Percentile.Of(latencies, 0.5)!.Value, Percentile.Of(latencies, 0.99)!.Value, Percentile.Of(latencies, 1)!.Value,
-                guests.Sum(guest => guest.Writer.Errors));
+                guests.Sum(guest => guest.Writer.Errors), storage, Math.Round(latencies.Average() - storage, 2));
         }
         finally
         {
@@ -84,20 +84,4 @@ static class GuestExtendBench
 
     static async Task<IReadOnlyList<double>> LatenciesAsync(NodeProcess node, CancellationToken stop) =>
         [.. (await node.Api.GuestsAsync(stop)).SelectMany(guest => guest.Disks).SelectMany(disk => disk.LatenciesMilliseconds)];
-
-    static async Task WaitForLeaderAsync(NodeProcess node, CancellationToken stop)
-    {
-        var cluster = new ClusterWatch([node]);
-        using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var watch = cluster.RunAsync(watching.Token);
-        try
-        {
-            await cluster.WaitForAsync("leader", seen => seen.Leader is not null, TimeSpan.FromSeconds(60), stop);
-        }
-        finally
-        {
-            await watching.CancelAsync();
-            await watch;
-        }
-    }
 }

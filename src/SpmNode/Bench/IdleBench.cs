@@ -48,7 +48,7 @@ static class IdleBench
         }
     }
 
-    static (TimeSpan Processor, long Memory) Cost(NodeProcess node)
+    public static (TimeSpan Processor, long Memory) Cost(NodeProcess node)
     {
         using var process = Process.GetProcessById(node.Process.Pid);
         return (process.TotalProcessorTime, process.WorkingSet64);

@@ -8,7 +8,10 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm bench …</c>: measured here and now, beside the peer in the same run.</summary>
 static class BenchVerbs
 {
-    public static Command Create() => new("bench", "Measure extends, images, leases and messages beside other ways") { Extend(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), MessagesBenchVerb.Create() };
+    public static Command Create() => new("bench", "Measure disks, extends, images, leases, messages and large pools")
+    {
+        DiskBenchVerb.Create(), Extend(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), MessagesBenchVerb.Create(), PoolBenchVerb.Create(),
+    };
 
     static Command Extend()
     {
@@ -44,6 +47,16 @@ static class BenchVerbs
             }
         }));
         return command;
+    }
+
+    public static void Print<T>(IReadOnlyList<T> results, bool asJson, string[] heads, Func<T, string[]> row)
+    {
+        if (asJson)
+        {
+            Output.WriteJson(results);
+            return;
+        }
+        Output.WriteTable(heads, results.Select(row));
     }
 
     public static void Print<T>(T result, bool asJson)

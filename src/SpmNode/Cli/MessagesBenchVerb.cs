@@ -1,7 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Bench;
-using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -31,14 +30,14 @@ static class MessagesBenchVerb
             }
             if (parsed.GetValue(idle))
             {
-                Print(await IdleBench.RunAsync(TimeSpan.FromSeconds(duration), Progress, stop), asJson, ["", "OF ONE CORE", "MEMORY"], result =>
+                BenchVerbs.Print(await IdleBench.RunAsync(TimeSpan.FromSeconds(duration), Progress, stop), asJson, ["", "OF ONE CORE", "MEMORY"], result =>
                     [result.Way, $"{result.PercentOfCore} %", $"{result.MemoryMiB} MiB"]);
                 return 0;
             }
             var directory = Directory.CreateTempSubdirectory("spm-bench-").FullName;
             try
             {
-                Print(await MessagesBench.RunAsync(count, directory, Progress, stop), asJson, ["", "AT ONCE", "P50", "P99", "A SECOND"], result =>
+                BenchVerbs.Print(await MessagesBench.RunAsync(count, directory, Progress, stop), asJson, ["", "AT ONCE", "P50", "P99", "A SECOND"], result =>
                     [result.Way, $"{result.AtOnce}", $"{result.P50Milliseconds} ms", $"{result.P99Milliseconds} ms", $"{result.PerSecond}"]);
                 return 0;
             }
@@ -48,15 +47,5 @@ static class MessagesBenchVerb
             }
         }));
         return command;
-    }
-
-    static void Print<T>(IReadOnlyList<T> results, bool asJson, string[] heads, Func<T, string[]> row)
-    {
-        if (asJson)
-        {
-            Output.WriteJson(results);
-            return;
-        }
-        Output.WriteTable(heads, results.Select(row));
     }
 }

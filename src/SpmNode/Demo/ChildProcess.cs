@@ -18,6 +18,9 @@ sealed class ChildProcess(string name, Process process, ProcessIdentity identity
     /// <summary>Meaningful once <see cref="HasExited"/>; 128 + n when signal n ended it.</summary>
     public int ExitCode => process.ExitCode;
 
+    /// <summary>Of all its threads until this moment.</summary>
+    public TimeSpan ProcessorTime => process.TotalProcessorTime;
+
     public Task WaitForExitAsync(CancellationToken stop) => process.WaitForExitAsync(stop);
 
     /// <summary>Asks it to end in good order.</summary>

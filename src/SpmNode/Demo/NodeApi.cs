@@ -14,6 +14,8 @@ sealed class NodeApi(string url) : IDisposable
 
     public Task<StatusReply> StatusAsync(CancellationToken stop) => GetAsync<StatusReply>("v1/status", stop);
 
+    public Task<string> MetricsAsync(CancellationToken stop) => SendAsync(HttpMethod.Get, "metrics", null, stop);
+
     public Task<VolumeReply[]> VolumesAsync(CancellationToken stop) => GetAsync<VolumeReply[]>("v1/volumes", stop);
 
     public Task<PoolEvent[]> EventsAsync(CancellationToken stop) => GetAsync<PoolEvent[]>("v1/events", stop);

@@ -1,0 +1,30 @@
+using System.Text.Json;
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Demo;
+using OvirtSpm.Interop.Nodes;
+using OvirtSpm.SpmNode.Bench;
+using OvirtSpm.SpmNode.Processes;
+
+namespace OvirtSpm.Interop.Cli;
+
+/// <remarks>Explicit: they take the whole disk from the tests beside them.</remarks>
+public sealed class CliDiskBenchTests
+{
+    [Fact(Explicit = true)]
+    public async Task Every_load_is_measured_on_the_node_and_beside_it()
+    {
+        var results = await BenchAsync<DiskBenchResult[]>("--seconds", "1", "--rounds", "1");
+        Assert.All(["bare file", "qemu-nbd", "spm"], (string server) => Assert.Equal(6, results.Count(result => result.Server == server && result.PerSecond > 0)));
+        Assert.All(results, result => Assert.Equal(result.Server == "bare file", result.ProcessorMicroseconds is null));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Renewals_are_counted_beside_guests_that_write() =>
+        Assert.True(await BenchAsync<BusyNodeResult>("--guests", "4", "--seconds", "6") is { Guests: 4, Renewals: > 1, WritesPerSecond: > 0 });
+
+    static async Task<T> BenchAsync<T>(params string[] options)
+    {
+        DemoTools.Need("fio", "qemu-nbd");
+        return JsonSerializer.Deserialize<T>(await HostTool.RunAsync("ovirt-spm", NodeCluster.Program, ["bench", "disk", "--json", .. options]), WireJson.Options)!;
+    }
+}
