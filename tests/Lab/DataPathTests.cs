@@ -23,7 +23,7 @@ public class DataPathTests(SharedPool shared, ITestOutputHelper output)
         await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
     });
 
-    /// Each would flush three times. Renewals flush once in 4.5 s.
+    /// Each commit would flush three times. What is left: the history, which notes an extend that a person asked for, and renewals.
     [Fact]
     public Task Extends_do_not_flush_a_disk_that_forces_single_writes() => shared.UseAsync(async pool =>
     {

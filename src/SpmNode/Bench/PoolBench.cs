@@ -33,7 +33,7 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     {
         var share = Directory.CreateDirectory(run.At("share")).FullName;
         await SpmAsync("domain", "create", "--kind", "file", "--domain", share, "--io-timeout", "2");
-        using var node = await BenchDomain.LeadAsync(run, children, share, "files", stop);
+        using var node = await BenchDomain.LeadAsync(run, children, share, "f", stop);
         Task<VolumeReply> CreateAsync(string format, string? parent = null) => node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, format, null, Parent: parent), stop);
         var there = 0;
         foreach (var count in new[] { 100, 1000, 5000 }.Where(count => count < most).Append(most))
@@ -59,7 +59,7 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     {
         var lun = BenchDomain.Sparse(run, "lun", 12L << 30);
         await SpmAsync("domain", "create", "--lun", lun, "--watchdog-timeout", "0");
-        using var node = await BenchDomain.LeadAsync(run, children, lun, "host1", stop);
+        using var node = await BenchDomain.LeadAsync(run, children, lun, null, stop);
         await TimeAsync("1 host", "spm --help", () => SpmAsync("--help"));
         await IdleAsync("1 host", node);
         using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(lun, readOnly: false));
