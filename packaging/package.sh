@@ -71,8 +71,8 @@ make_package() {
     rm -rf "$stage"
     mkdir -p "$stage/DEBIAN" "$stage/usr/bin" "$stage/usr/lib/systemd/system" "$doc"
 
-    # Compiled in advance, commands start in two thirds of the time.
-    [[ -n $quick ]] || options+=(-p:PublishReadyToRun=true)
+    # Compiled in advance, and in one piece with the runtime: else all that is generic over our types is compiled at each start.
+    [[ -n $quick ]] || options+=(-p:PublishReadyToRun=true -p:PublishReadyToRunComposite=true)
     say "building ovirt-spm $version for $arch (log: ${work#"$PWD/"}/build.log)"
     publish "$rid" "$folder" "${options[@]}"
     # For traces with LTTng, which would have to be installed; documentation for compilers.
