@@ -23,7 +23,7 @@ public class DataPathTests(SharedPool shared, ITestOutputHelper output)
         await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
     });
 
-    /// Each commit would flush three times. What is left: the history, which notes an extend that a person asked for, and renewals.
+    /// Each commit would flush three times, and each renewal and each line of the history once.
     [Fact]
     public Task Extends_do_not_flush_a_disk_that_forces_single_writes() => shared.UseAsync(async pool =>
     {
@@ -38,7 +38,7 @@ public class DataPathTests(SharedPool shared, ITestOutputHelper output)
         }
         var flushes = await FlushesAsync() - before;
         output.WriteLine($"figure: {flushes} flushes beside {Extends} extends");
-        Assert.InRange(flushes, 0, (3 * Extends) - 1);
+        Assert.InRange(flushes, 0, Extends - 1);
         await pool.VerifyAsync(node);
     });
 

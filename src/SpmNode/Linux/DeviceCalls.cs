@@ -22,8 +22,7 @@ internal static unsafe class DeviceCalls
             {
                 DeviceVerb.Read => Read(descriptor, request, geometry.Grows),
                 DeviceVerb.Write => Write(descriptor, request, durable: false),
-                DeviceVerb.WriteDurable => Write(descriptor, request, durable: true),
-                DeviceVerb.WriteForced => forced?.Write(descriptor, request) ?? Write(descriptor, request, durable: true),
+                DeviceVerb.WriteDurable => forced?.Write(descriptor, request) ?? Write(descriptor, request, durable: true),
                 DeviceVerb.Flush => Flush(descriptor),
                 DeviceVerb.Zero => Zero(descriptor, request, isBlockDevice, mayPunch: false),
                 DeviceVerb.ZeroPunch => Zero(descriptor, request, isBlockDevice, mayPunch: true),

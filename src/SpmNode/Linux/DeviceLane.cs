@@ -99,9 +99,6 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     public ValueTask WriteDurableAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(DeviceVerb.WriteDurable, offsetBytes, data);
 
-    /// <inheritdoc cref="ForcedWrites"/>
-    public ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(DeviceVerb.WriteForced, offsetBytes, data);
-
     /// <summary>How long the lane's threads were in the kernel for anything but reads, since this was last asked.</summary>
     public TimeSpan TakeWritingTime() => Stopwatch.GetElapsedTime(0, Interlocked.Exchange(ref writingTicks, 0));
 
@@ -227,7 +224,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     void Work()
     {
-        using var forced = new ForcedWrites();
+        using var forced = ForcesWrites ? new ForcedWrites() : null;
         while (true)
         {
             pending.Wait();

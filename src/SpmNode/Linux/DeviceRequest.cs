@@ -5,7 +5,6 @@ internal enum DeviceVerb
     Read,
     Write,
     WriteDurable,
-    WriteForced,
     Flush,
     Zero,
     ZeroPunch,

@@ -19,7 +19,7 @@ public sealed class PvArea(DeviceLane lane) : IPvArea
 
     public bool ForcesWrites => lane.ForcesWrites;
 
-    public ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data) => lane.WriteForcedAsync(offsetBytes, data);
+    public ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data) => lane.WriteDurableAsync(offsetBytes, data);
 
     /// <inheritdoc cref="DeviceLane.TakeWritingTime"/>
     public TimeSpan TakeWritingTime() => lane.TakeWritingTime();
