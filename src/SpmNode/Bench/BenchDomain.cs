@@ -3,23 +3,23 @@ using OvirtSpm.SpmNode.Demo;
 
 namespace OvirtSpm.SpmNode.Bench;
 
-/// <summary>A pool for nodes that are measured: a sparse file, T = 1 s, no watchdog.</summary>
+/// <summary>A pool for nodes that are measured: a sparse file, T = 1 s unless given, no watchdog.</summary>
 static class BenchDomain
 {
+    public static readonly string[] UsualTimeout = ["--io-timeout", "10"];
+
     /// <returns>The file.</returns>
     /// <exception cref="Refusal">The command's own words.</exception>
     public static async Task<string> CreateAsync(RunDirectory run, ChildProcesses children, string name, long bytes, string[] options, CancellationToken stop)
     {
-        var lun = Sparse(run, name, bytes);
-        await SpmAsync(children, ["domain", "create", "--lun", lun, "--io-timeout", "1", "--watchdog-timeout", "0", .. options], stop);
+        var lun = run.At(name);
+        await using (var file = new FileStream(lun, FileMode.CreateNew, FileAccess.Write))
+        {
+            file.SetLength(bytes);
+        }
+        string[] timeout = options.Contains("--io-timeout") ? [] : ["--io-timeout", "1"];
+        await SpmAsync(children, ["domain", "create", "--lun", lun, .. timeout, "--watchdog-timeout", "0", .. options], stop);
         return lun;
-    }
-
-    public static string Sparse(RunDirectory run, string name, long bytes)
-    {
-        using var file = new FileStream(run.At(name), FileMode.CreateNew, FileAccess.Write);
-        file.SetLength(bytes);
-        return file.Name;
     }
 
     /// <exception cref="Refusal">The command's own words.</exception>

@@ -15,7 +15,7 @@ static class BusyNodeBench
         using var children = new ChildProcesses(run);
         var fio = new Fio(children, DiskBytes);
         await fio.RequireAsync(stop);
-        using var node = await BenchDomain.LeadAsync(run, children, (12L << 30) + (guests * DiskBytes), [], stop);
+        using var node = await BenchDomain.LeadAsync(run, children, (12L << 30) + (guests * DiskBytes), BenchDomain.UsualTimeout, stop);
         List<(string[] Disk, DiskLoad Load)> writers = [];
         while (writers.Count < guests)
         {
@@ -38,6 +38,6 @@ static class BusyNodeBench
     }
 }
 
-/// <param name="LeastMarginSeconds">Of a lease of 8 s that is renewed every 2.5 s.</param>
+/// <param name="LeastMarginSeconds">Of a lease of 80 s that is renewed every 20.5 s.</param>
 sealed record BusyNodeResult(
     int Guests, double WritesPerSecond, double MiBPerSecond, double Renewals, double FailedRenewals, double RenewalMeanMilliseconds, double LeastMarginSeconds, bool StayedSpm);

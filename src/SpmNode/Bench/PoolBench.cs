@@ -57,8 +57,7 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     /// <summary>With the default timeouts. The other hosts hold and renew their host ids from this process; they send no messages.</summary>
     async Task HostsAsync(int count)
     {
-        var lun = BenchDomain.Sparse(run, "lun", 12L << 30);
-        await SpmAsync("domain", "create", "--lun", lun, "--watchdog-timeout", "0");
+        var lun = await BenchDomain.CreateAsync(run, children, "lun", 12L << 30, BenchDomain.UsualTimeout, stop);
         using var node = await BenchDomain.LeadAsync(run, children, lun, null, stop);
         await TimeAsync("1 host", "spm --help", () => SpmAsync("--help"));
         await IdleAsync("1 host", node);

@@ -20,7 +20,7 @@ public sealed class CliDiskBenchTests
 
     [Fact(Explicit = true)]
     public async Task Renewals_are_counted_beside_guests_that_write() =>
-        Assert.True(await BenchAsync<BusyNodeResult>("--guests", "4", "--seconds", "6") is { Guests: 4, Renewals: > 1, WritesPerSecond: > 0 });
+        Assert.True(await BenchAsync<BusyNodeResult>("--guests", "4", "--seconds", "45") is { Guests: 4, Renewals: > 1, WritesPerSecond: > 0 });
 
     static async Task<T> BenchAsync<T>(params string[] options)
     {
