@@ -14,6 +14,8 @@ internal sealed class MemoryDevice(int sizeBytes, int sectorSize = 512) : IDataD
 
     public bool FailWrites { get; set; }
 
+    public bool FailFlushes { get; set; }
+
     public string Name => "memory";
 
     public int SectorSize => sectorSize;
@@ -56,7 +58,7 @@ internal sealed class MemoryDevice(int sizeBytes, int sectorSize = 512) : IDataD
             Calls.Add("flush");
         }
 
-        return default;
+        return FailFlushes ? ValueTask.FromException(new IOException("the flush failed")) : default;
     }
 
     public ValueTask ZeroAsync(long offsetBytes, long lengthBytes, bool mayPunch) => ChangeAsync(mayPunch ? "punch" : "zero", offsetBytes, new byte[lengthBytes]);

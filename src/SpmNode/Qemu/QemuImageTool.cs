@@ -66,6 +66,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         await using var served = await ServeAsync(chain, mayWrite, Writable);
         await using var daemon = await StorageDaemon.OpenAsync(served, chain, Writable, clock, stop);
         await daemon.CommitAsync(progress, stop);
+        await served.FlushAsync();
     }
 
     public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
@@ -76,6 +77,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         string[] zero = target.Format == VolumeFormat.Cow ? ["--target-is-zero"] : [];
         await QemuCommand.RunAsync(
             $"copying volume {chain[0].Volume}", served.Directory, ["convert", "-p", "-n", .. zero, "-f", "raw", "-O", Name(target.Format), address, served.UriOf(target)], progress, stop);
+        await served.FlushAsync();
     }
 
     public async Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop)
@@ -93,6 +95,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
                 $"removing the bitmap '{bitmap}', which no backup can use any more, from volume {image.Volume}", served.Directory, ["bitmap", "--remove", Alone(served, image), bitmap], null, stop);
         }
         await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory, ["resize", "-q", Alone(served, image), $"{capacityBytes}"], null, stop);
+        await served.FlushAsync();
         return capacityBytes;
     }
 
@@ -107,6 +110,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         string[] named = parent is null ? ["-b", ""] : ["-b", parent.Volume, "-F", Name(parent.Format)];
         // Unsafe is the word for "the content is not compared": it is known to be the same.
         await QemuCommand.RunAsync($"naming the parent of volume {image.Volume}", served.Directory, ["rebase", "-q", "-u", "-f", "qcow2", .. named, served.UriOf(image)], null, stop);
+        await served.FlushAsync();
     }
 
     Task<ServedLayers> ServeAsync(IReadOnlyList<ImageLayer> layers, Func<bool>? mayWrite, Func<ImageLayer, bool> writable) =>

@@ -33,6 +33,7 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         {
             await QemuCommand.RunAsync(
                 $"making the image of volume {volume}", served.Directory, ["create", "-q", "-f", "qcow2", .. below, served.UriOf(layer), $"{virtualSizeBytes}"], null, limit.Token);
+            await served.FlushAsync();
         }
         catch (OperationCanceledException)
         {

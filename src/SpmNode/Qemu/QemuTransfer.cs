@@ -31,6 +31,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         string[] zero = target.Format == VolumeFormat.Cow ? ["--target-is-zero"] : [];
         await QemuCommand.RunAsync(
             $"importing {source.Name}", served.Directory, ["convert", "-p", "-n", .. zero, "-O", QemuImageTool.Name(target.Format), file.Address, served.UriOf(target)], progress, stop);
+        await served.FlushAsync();
         source.RequireUnchanged();
     }
 

@@ -1,4 +1,5 @@
 using OvirtSpm.Activation;
+using OvirtSpm.Activation.Nbd;
 using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
@@ -97,6 +98,18 @@ sealed class ServedLayers : IAsyncDisposable
     public string SocketOf(ImageLayer layer) => $"{layers.IndexOf(layer)}";
 
     public string UriOf(ImageLayer layer) => $"nbd+unix:///{layer.Volume}?socket={SocketOf(layer)}";
+
+    /// <summary>qemu-img flushes when it ends, and does not tell whether that failed. The commit that follows may flush nothing (R2).</summary>
+    public async Task FlushAsync()
+    {
+        foreach (var (export, _) in open.Where(layer => !layer.Export.ReadOnly))
+        {
+            if (await export.FlushAsync(CancellationToken.None) != NbdError.None)
+            {
+                throw new IOException($"what was written to volume {export.Name} could not be flushed. Check the paths to the storage and the kernel log.");
+            }
+        }
+    }
 
     /// <summary>R8, R13: however the tool ended, its writes may still be in the kernel. Until they returned the extents stay ours.</summary>
     public async ValueTask DisposeAsync()

@@ -25,9 +25,13 @@ public sealed class CopyDurabilityTests : IExtentSpace
         Tool.Needs("qemu-storage-daemon");
         new Random(1).NextBytes(source.Bytes);
         var tool = new QemuImageTool(this, new UnixVolumeServer(), Path.GetTempPath(), TimeProvider.System);
-        await tool.CopyAsync([Layer(nameof(source))], Layer(nameof(target)), null, () => true, new Progress<double>(), default);
+        Task CopyAsync() => tool.CopyAsync([Layer(nameof(source))], Layer(nameof(target)), null, () => true, new Progress<double>(), default);
+        await CopyAsync();
         Assert.Equal(source.Bytes, target.Bytes);
         Assert.Equal("flush", target.Calls[^1]);
+
+        target.FailFlushes = true;
+        await Assert.ThrowsAsync<IOException>(CopyAsync);
     }
 
     static ImageLayer Layer(string name) => new(name, VolumeFormat.Raw, Bytes, [new("pv", 0, Bytes)], HasParent: false);
