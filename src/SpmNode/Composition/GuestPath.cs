@@ -19,8 +19,7 @@ sealed class GuestPath
         this.log = log;
         var isAuto = options.Activation == "auto";
         noRings = !options.Ring ? "the setting 'ring' is false"
-            // R7: a killed process does not stay for the writes of its rings. Only its lock does, and a new container with new device nodes would not see that.
-            : isBlockDevice && ShareMount.Of("/dev").FileSystem != "devtmpfs" ? "/dev is not the host's own"
+            : isBlockDevice && !Lun.HasHostsDeviceNodes ? "/dev is not the host's own"
             : Ring.WhyNot();
         noMaps = !isAuto ? null
             : !isBlockDevice ? "the LUN is a file"

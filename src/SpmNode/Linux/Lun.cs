@@ -37,6 +37,9 @@ public sealed class Lun : ILun
         data = new(() => OpenData(device));
     }
 
+    /// <summary>R7: a killed process does not stay for the writes of its rings. Only its lock does, and a new container with new device nodes would not see that.</summary>
+    internal static bool HasHostsDeviceNodes => ShareMount.Of("/dev").FileSystem == "devtmpfs";
+
     public string Path => device.Path;
 
     public int SectorSize => device.SectorSize;
@@ -85,7 +88,7 @@ public sealed class Lun : ILun
     internal static DeviceLane OpenData(DirectBlockDevice device)
     {
         var lane = device.OpenLane("data", DataThreads);
-        lane.RingPlaces = new DevicePlaces(RingRequestsMax, RingBytesMax);
+        lane.RingPlaces = device.IsBlockDevice && !HasHostsDeviceNodes ? null : new DevicePlaces(RingRequestsMax, RingBytesMax);
         return lane;
     }
 

@@ -150,7 +150,13 @@ sealed class RingStream : Stream
         fixed (byte* start = bytes)
         {
             var count = (int)Libc.send(descriptor, start, (nuint)bytes.Length, Libc.MSG_DONTWAIT | MSG_NOSIGNAL);
-            return count >= 0 ? count : Marshal.GetLastPInvokeError() is var errno and not (Errno.EAGAIN or Errno.EINTR) ? throw Failure(errno) : 0;
+            if (count < 0 && Marshal.GetLastPInvokeError() is var errno and not (Errno.EAGAIN or Errno.EINTR))
+            {
+                // Whoever wrote these bytes may have gone on. No answer must follow the gap, and the client must not wait for them.
+                Libc.shutdown(descriptor, SHUT_RDWR);
+                throw Failure(errno);
+            }
+            return Math.Max(count, 0);
         }
     }
 
