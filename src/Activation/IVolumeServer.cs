@@ -7,6 +7,9 @@ interface IVolumeServer
 {
     /// <summary>Listens on a new socket, mode 0600; a stale one of an earlier life is replaced.</summary>
     IServedVolume Serve(string socketPath, INbdExport export);
+
+    /// <summary>A program that had this socket open in an earlier life still runs.</summary>
+    bool IsAwaited(string socketPath) => false;
 }
 
 interface IServedVolume : IAsyncDisposable

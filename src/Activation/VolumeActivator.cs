@@ -299,21 +299,29 @@ sealed partial class VolumeActivator(
         }
     }
 
-    /// <param name="again">A former life of this node had it active. If that left no map, a guest may wait at its socket.</param>
+    /// <param name="again">A former life of this node had it active. A guest may wait at its socket.</param>
     async Task<ActiveVolume> ServeAsync(VolumeGroup group, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false)
     {
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
         var maximum = DomainView.MaximumBytes(volume, group.ExtentSizeBytes);
         // What a raw LV has beyond its disk was not zeroed yet: an extend was cut short.
         var size = volume.Slot is { Format: VolumeFormat.Raw } ? maximum : Math.Max(maximum, volume.AllocatedBytes);
-        if (Mapped is { } mapped && group.Find(volume.Name) is { } lv
-            && mapped.Wants(group, lv, suits: lease is null && table.Devices.All(device => device.Number is not null) && (!again || mapped.Has(group, lv))))
+        var socket = Path.Combine(socketDirectory, volume.Name + ".sock");
+        // A map would show that rest, and the next extend would zero what a guest has written there.
+        var isCutShort = table.AllocatedBytes > size;
+        var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
+        if (Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
         {
+            if (isCutShort && !again)
+            {
+                throw Refusal.Conflict($"volume {volume.Name} is not mapped, because an extend of it was cut short. Run 'spm volume extend {volume.Name} {table.AllocatedBytes}' first.");
+            }
             if (lease is not null)
             {
                 throw Refusal.Conflict($"volume {volume.Name} is open on this host as a device-mapper device, which cannot be exclusive. End the program that has it open, then activate the volume again.");
             }
-            var map = await mapped.OpenAsync(group, lv, table, size, readOnly, new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table));
+            var map = await mapped.OpenAsync(
+                group, lv, table, size, readOnly, isThin: volume.Slot is { Format: VolumeFormat.Cow }, new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table));
             return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, map, map);
         }
         var options = new VolumeExportOptions(volume.Name, size)
@@ -323,7 +331,7 @@ sealed partial class VolumeActivator(
             Issue = lease is null ? null : lease.Issue,
         };
         var export = new VolumeExport(options, table, domain.Lun.SectorSize, growth(volume.Uuid), clock, metrics);
-        var served = server.Serve(Path.Combine(socketDirectory, volume.Name + ".sock"), export);
+        var served = server.Serve(socket, export);
         return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, export, served, lease);
     }
 }

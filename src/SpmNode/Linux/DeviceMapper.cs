@@ -21,6 +21,9 @@ sealed class DeviceMapper : IDeviceMapper
     /// <summary>Nothing of udev's looks into the device: a scan of its end would wait behind it.</summary>
     const uint NoRules = (0x02 | 0x04 | 0x08) << 16;
 
+    /// <summary>LVM's link is made, and the content is left alone: the host must not assemble a RAID or a btrfs that a guest has on a raw disk.</summary>
+    const uint NoScan = (0x04 | 0x08) << 16;
+
     readonly DeviceHandle control;
     FileStream? alone;
 
@@ -141,7 +144,7 @@ sealed class DeviceMapper : IDeviceMapper
 
     public void RemoveNodes(string name, string group, string volume) => DeviceNodes.Remove(name, group, volume);
 
-    static uint Cookie(string uuid) => TailLayers.IsOne(uuid) ? PrimarySource | NoRules : PrimarySource;
+    static uint Cookie(string uuid) => TailLayers.IsOne(uuid) ? PrimarySource | NoRules : PrimarySource | NoScan;
 
     MapState? Find(string name, string uuid)
     {

@@ -30,6 +30,8 @@ sealed class UnixVolumeServer : IVolumeServer
         return new Served(NbdServer.Start(socketPath, export, own), clients);
     }
 
+    public bool IsAwaited(string socketPath) => new SocketClients(socketPath).Describe([]).Count > 0;
+
     public Stream StreamOf(Socket socket)
     {
         try

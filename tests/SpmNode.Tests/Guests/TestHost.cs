@@ -83,6 +83,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     /// <summary>Who has every served volume open.</summary>
     public List<string> Programs { get; } = [];
 
+    public bool IsAwaited(string socketPath) => Programs.Count > 0;
+
     public IServedVolume Serve(string socketPath, INbdExport export) => new Served(socketPath, this);
 
     /// <summary>The same host id, membership and volumes as a node of its own that is running.</summary>

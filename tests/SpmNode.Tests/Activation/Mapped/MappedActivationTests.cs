@@ -306,6 +306,30 @@ public class MappedActivationTests
         Assert.True((await next.Activator.ActivateAsync(volume, readOnly: false)).Export.OutlivesNode);
     }
 
+    [Fact]
+    public async Task A_map_that_was_left_does_not_take_the_socket_from_a_guest()
+    {
+        var (host, _, _) = await ActiveAsync();
+        await host.Activator.CloseAsync();
+        var next = await TestHost.JoinAsync(host.Lun, 2, kernel, auto: true);
+        next.Programs.Add("qemu");
+        await next.Activator.RestoreAsync();
+        Assert.EndsWith(".sock", Assert.Single(next.Activator.Active).Served.SocketPath);
+    }
+
+    [Fact]
+    public async Task What_an_extend_of_a_raw_volume_has_not_zeroed_is_mapped_for_no_guest()
+    {
+        var (lun, _, term) = await VolumeAsync();
+        var raw = $"{await term.CreateAsync("raw", Extent)}";
+        term.Zeroing = () => throw new IOException("no path");
+        Assert.True(await TestDomain.DiesAsync(() => term.Extension.ExtendAsync(new ExtendVolumeRequest(2 * Extent, null, null, null) { Volume = raw })));
+        var (mapping, choosing) = (await TestHost.JoinAsync(lun, 2, kernel), await TestHost.JoinAsync(lun, 3, kernel, auto: true));
+        Assert.Contains("was cut short", (await Assert.ThrowsAsync<Refusal>(() => mapping.Activator.ActivateAsync(raw, readOnly: false))).Message);
+        Assert.Equal(Extent, (await choosing.Activator.ActivateAsync(raw, readOnly: false)).Export.SizeBytes);
+        Assert.Equal(0, kernel.Count);
+    }
+
     const long Extent = 128L << 20;
 
     async Task<(TestHost Host, ActiveVolume Active, TestTerm Term)> ActiveAsync()

@@ -217,7 +217,7 @@ public class TailedActivationTests
     }
 
     [Fact]
-    public async Task One_that_is_read_only_or_has_all_it_may_have_is_mapped_as_it_is()
+    public async Task One_that_is_read_only_or_raw_is_mapped_as_it_is()
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
         var (cow, raw) = (await term.CreateAsync(), await term.CreateAsync("raw", Extent));
@@ -225,6 +225,17 @@ public class TailedActivationTests
         await host.Activator.ActivateAsync($"{cow}", readOnly: true);
         await host.Activator.ActivateAsync($"{raw}", readOnly: false);
         Assert.Equal(2, kernel.Count);
+    }
+
+    [Fact]
+    public async Task A_volume_that_has_grown_to_its_full_size_keeps_its_path()
+    {
+        var (host, active) = await ActiveAsync(imageEndBytes: 1 << 20);
+        await GrowAsync(host, active, active.Export.SizeBytes);
+        kernel.Set(kernel.Find(Guest)! with { OpenCount = 0 });
+        await host.PassUntilDoneAsync(host.Activator.DeactivateAsync(active.Volume));
+        Assert.Equal(active.Served.SocketPath, (await host.Activator.ActivateAsync($"{active.Volume}", readOnly: false)).Served.SocketPath);
+        Assert.Equal(active.Export.SizeBytes / 512, Assert.Single(kernel.Find(Guest)!.Live).LengthSectors);
     }
 
     string Guest => TailLayers.GuestOf(volume!).Uuid;
