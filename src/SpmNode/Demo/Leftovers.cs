@@ -55,8 +55,7 @@ static class Leftovers
 
     static bool BelongsTo(int pid, string directory) => ProcessIdentity.WasStartedWith(pid, RunDirectory.Marker, directory);
 
-    /// <returns>True also of a directory that is not there.</returns>
-    public static bool OwnerIsDead(string directory)
+    static bool OwnerIsDead(string directory)
     {
         try
         {

@@ -5,7 +5,7 @@ using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Demo.Machines;
 
-/// <remarks>The kernel has one set of volume groups, whoever mounts what. So the group is named after the run, and the next one removes it if this one was killed.</remarks>
+/// <remarks>The kernel has one set of volume groups, whoever mounts what. So the group is named after its process, and the next one removes it if this one was killed.</remarks>
 sealed class FastThin : IFastDisk
 {
     const string Package = "lvm2";
@@ -24,7 +24,7 @@ sealed class FastThin : IFastDisk
     /// <param name="disk">Is this one's from here on.</param>
     public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
     {
-        var made = new FastThin(disk, Path.GetFileName(run.Path), run.At("fast"));
+        var made = new FastThin(disk, RunDirectory.Prefix + $"{ProcessIdentity.Own}".Replace(' ', '-'), run.At("fast"));
         try
         {
             await LocalAccess.CreateThinAsync(made.group, disk.Path);
@@ -38,12 +38,13 @@ sealed class FastThin : IFastDisk
         }
     }
 
-    /// <summary>Groups of runs that were killed.</summary>
+    /// <summary>Groups of runs that were killed. A name alone does not say that: somebody may have given it to a group on a real disk.</summary>
     public static async Task RemoveLeftoversAsync(Action<string> told)
     {
         foreach (var name in (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "vg_name")).Split('\n', StringSplitOptions.TrimEntries).Where(name => name.StartsWith(RunDirectory.Prefix, StringComparison.Ordinal)))
         {
-            if (RunDirectory.Places().All(place => Leftovers.OwnerIsDead(Path.Combine(place, name))))
+            if (ProcessIdentity.TryParse(name[RunDirectory.Prefix.Length..].Replace('-', ' ')) is { IsAlive: false }
+                && (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "pv_name", name)).Trim().Split('\n') is [var only] && only.StartsWith("/dev/loop", StringComparison.Ordinal))
             {
                 await LocalAccess.DiscardThinAsync(name);
                 told($"removed volume group {name}, left by an earlier run");
