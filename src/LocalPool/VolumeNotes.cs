@@ -43,6 +43,9 @@ sealed record VolumeNotes(Guid Uuid, VolumeContent Content, long SizeBytes)
 
     /// <summary>What it has not itself it reads from <see cref="Origin"/>, which may not be on this host.</summary>
     public bool IsLinked { get; init; }
+
+    /// <summary>Of a linked volume: what tells the content of its template from another one at the same address.</summary>
+    public string? Edition { get; init; }
 }
 
 /// <param name="Uri">As it was given, with passwords.</param>

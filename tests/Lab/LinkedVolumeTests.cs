@@ -95,6 +95,23 @@ public class LinkedVolumeTests
         await host.DoAsync("sha256sum -c --quiet /tmp/sum");
     }
 
+    [Fact(Explicit = true)]
+    public async Task Another_image_is_never_laid_below_a_volume_and_a_collapse_makes_the_pool_grow()
+    {
+        await using var lab = await CreateAsync();
+        var image = $"{lab.Host.Share}/large";
+        await File.WriteAllBytesAsync(image, [.. Enumerable.Repeat((byte)7, 220 << 20)]);
+        await lab.Host.DoAsync($"{LabKernel.Load(LabKernel.Files)}; mkdir -p /var/lib/spm && mkfs.ext4 -q {LabThin.Second} && mount {LabThin.Second} /var/lib/spm");
+        await lab.SpmAsync($"template add {image} --format raw --alias image {Domain}");
+        await lab.SpmAsync($"volume create web --parent image --now {Domain}");
+        await lab.Host.DoAsync($"rm {Kept}.cache && mv {image} {image}.old && cp /tmp/raw {image}");
+        Assert.Contains("Bring the old one back", await lab.RefusedAsync($"volume activate web {Domain}"));
+
+        await lab.Host.DoAsync($"mv {image}.old {image}");
+        await lab.SpmAsync($"volume collapse web {Domain}");
+        await lab.Host.DoAsync($"qemu-img compare -f raw -F raw {image} /dev/fast/web");
+    }
+
     /// <summary>Block devices that read from a server.</summary>
     private static Task<string> DevicesAsync(LabHost host) => host.DoAsync("cat /sys/block/nbd*/backend 2>/dev/null || true");
 

@@ -35,6 +35,48 @@ public class ThinBesideTests(SharedThin shared)
         Assert.Equal(content, await lab.SumAsync(Volume));
     }));
 
+    /// All volumes have the same content, so whatever can be seen after a kill has to have it.
+    [Fact(Explicit = true)]
+    public Task Killed_after_each_command_of_lvm2_it_shows_whole_volumes_only() => shared.UseAsync(lab => WalkAsync(lab, async () =>
+    {
+        const string Whole = """
+            vgck data && for path in $(lvs --noheadings -o lv_path,lv_tags -S segtype=thin data | awk '!/SPM_UNFINISHED/ { print $1 }'); do cmp -n 4M /tmp/image $path || exit; done
+            """;
+        await lab.Host.DoAsync("head -c 4M /dev/urandom >/tmp/image");
+        var web = Guid.NewGuid();
+        string[] verbs =
+        [
+            $"template add /tmp/image --format raw --alias image --uuid {Guid.NewGuid()}", "template fetch image", $"volume create --parent image --alias web --uuid {web}",
+            $"volume resize {web} 8M", $"volume export {web} /tmp/copy --format raw --force", $"volume rename {web} shop", $"volume set {web} --reset on", $"volume activate {web}",
+        ];
+        foreach (var verb in verbs)
+        {
+            await lab.KillAtEachStepAsync($"{verb} {Domain}", Whole);
+        }
+        await lab.SpmAsync($"volume deactivate shop {Domain}");
+        Assert.Equal(2, (await lab.VolumesAsync("data", "segtype")).Count(type => type == "thin"));
+    }));
+
+    [Fact(Explicit = true)]
+    public Task Limits_hold_and_what_is_cancelled_gives_its_space_back() => shared.UseAsync(lab => WalkAsync(lab, async () =>
+    {
+        const string Free = "vgs --noheadings -o vg_free_count data";
+        await lab.RefusedAsync($"volume create --size 600M --preallocate {Domain}");
+        await lab.SpmAsync($"volume create --size 8M --alias web {Domain}");
+        // The kernel's own target, and nothing of ours in the way.
+        Assert.StartsWith("0 16384 thin ", await lab.Host.DoAsync("dmsetup table data-web"));
+        await lab.SpmAsync($"volume activate web --read-only {Domain}");
+        Assert.NotEqual(0, (await lab.Host.RunAsync("dd if=/dev/zero of=/dev/data/web count=1 oflag=direct")).ExitCode);
+        await lab.SpmAsync($"volume deactivate web {Domain}");
+
+        var before = await lab.Host.DoAsync(Free);
+        await lab.Host.DoAsync("""
+            mkdir -p /run/cancel; printf '%s\n' '#!/bin/sh' 'kill -TERM $PPID; sleep 5; exec /usr/sbin/lvcreate "$@"' >/run/cancel/lvcreate; chmod +x /run/cancel/lvcreate
+            """);
+        Assert.Equal(1, (await lab.Host.RunAsync($"PATH=/run/cancel:$PATH {LabNode.Program} volume create --size 100M --preallocate {Domain}")).ExitCode);
+        Assert.Equal(before, await lab.Host.DoAsync(Free));
+    }));
+
     /// <param name="act">With a domain beside their volume.</param>
     private static async Task WalkAsync(LabThin lab, Func<Task> act)
     {

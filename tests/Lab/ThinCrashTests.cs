@@ -29,10 +29,13 @@ public class ThinCrashTests(SharedThin shared)
 
         // One that grows must not show what others left behind its old end.
         await lab.SpmAsync($"volume create --size 40M --alias whole --preallocate {Domain}");
-        await lab.KillAsync("lvextend *", $"volume resize whole 80M {Domain}");
-        await lab.Host.DoAsync("dd if=/tmp/data of=/dev/fast/whole bs=1M seek=50 oflag=direct conv=notrunc 2>/dev/null");
+        await lab.Host.DoAsync("lvcreate -q -y -L 40m -n left fast && dd if=/tmp/data of=/dev/fast/left bs=1M seek=1 oflag=direct 2>/dev/null && lvremove -q -y fast/left");
+        await lab.KillAsync("lvextend *fast/whole*", $"volume resize whole 80M {Domain}");
+        await lab.Host.DoAsync("cmp -n 80M /dev/zero /dev/fast/whole && dd if=/tmp/data of=/dev/fast/whole bs=1M seek=50 oflag=direct conv=notrunc 2>/dev/null");
         Assert.Contains("80 MiB", await lab.SpmAsync($"volume resize whole 80M {Domain}"));
-        await lab.Host.DoAsync("cmp -n 40M /dev/zero /dev/fast/whole 0 40M");
+        await lab.Host.DoAsync("cmp -n 8M /tmp/data /dev/fast/whole 0 50M && lvcreate -q -s -L 8m -n theirs fast/whole");
+        Assert.Contains("fast/theirs is a snapshot", await lab.RefusedAsync($"volume delete whole {Domain}"));
+        await lab.Host.DoAsync("lvremove -q -y fast/theirs");
         await lab.SpmAsync($"volume delete whole {Domain}");
 
         var left = Assert.Single(await lab.VolumesAsync("fast", "lv_name,lv_permissions,lv_tags"), line => !line.StartsWith("spm-pool", StringComparison.Ordinal));

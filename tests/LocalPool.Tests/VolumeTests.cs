@@ -166,6 +166,30 @@ public class VolumeTests(BtrfsDisk disk)
         Assert.Equal(2, (await pool.Pool.AskAsync(new ListVolumesRequest())).Count);
     }
 
+    [Fact]
+    public async Task A_containers_home_lies_elsewhere_and_outlives_the_file_system()
+    {
+        var (uuid, homes) = (Guid.NewGuid(), Directory.CreateDirectory(disk.Outside("homes")).FullName);
+        var settings = StoreSettings.Default with { Homes = homes };
+        await using (var before = await disk.OwnAsync(await disk.NewDomainAsync(settings, uuid)))
+        {
+            await before.Pool.AskAsync(new AddTemplateRequest($"{Guid.NewGuid()}", "test:a", "tree", "root"));
+            await before.CreateAsync("c1", parent: "root", format: "cow");
+            File.WriteAllText($"{(await before.Pool.AttachAsync("c1", readOnly: false)).Path}/log", "lost");
+            File.WriteAllText($"{homes}/c1/letter", "kept");
+        }
+        var (path, root) = (await disk.NewDomainAsync(settings, uuid), "");
+        await using (var pool = await disk.OwnAsync(path))
+        {
+            root = (await pool.Pool.AttachAsync("c1", readOnly: false)).Path;
+        }
+        Assert.Equal((false, "kept"), (File.Exists($"{root}/log"), File.ReadAllText($"{homes}/c1/letter")));
+        Assert.Equal(
+            $"lxc.rootfs.path = dir:{root}\nlxc.mount.entry = {homes}/c1 home none bind,create=dir 0 0\n",
+            Tool.Run("env", $"SPM_KEPT={disk.Kept}", Path.Combine(AppContext.BaseDirectory, "spm"), "volume", "activate", "c1", "--print", "lxc", "--domain", path));
+        await Assert.ThrowsAsync<Refusal>(() => disk.NewDomainAsync(settings with { Homes = disk.Mount }));
+    }
+
     public static TheoryData<string, object> Refusals => new()
     {
         { "less than the 64 MiB", new VolumeChange.Resize(1 << 20) { Volume = "db" } },

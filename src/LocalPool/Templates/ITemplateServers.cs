@@ -16,6 +16,9 @@ interface ITemplateServers
     /// <exception cref="Refusal">It cannot be reached, and was not read before.</exception>
     Task<string> ServeAsync(VolumeNotes template, CancellationToken stop);
 
+    /// <summary>Of what is served; null when nothing is kept of it.</summary>
+    string? EditionOf(Guid template);
+
     /// <summary>Nobody answers for it any more; what is kept of it stays.</summary>
     Task StopAsync(Guid template);
 

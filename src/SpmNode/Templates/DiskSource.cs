@@ -21,7 +21,8 @@ sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITem
 
     public ITemplatePieces Pieces => this;
 
-    public string? Edition => null;
+    /// <summary>All that a server tells of its disk.</summary>
+    public string? Edition => $"{SizeBytes} bytes";
 
     public async Task FillAsync(string path, IProgress<double> progress, CancellationToken stop)
     {

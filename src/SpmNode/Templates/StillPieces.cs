@@ -10,7 +10,7 @@ sealed class StillPieces(ITemplatePieces pieces, IImageFile file, string shown) 
 {
     public long SizeBytes => pieces.SizeBytes;
 
-    public string? Edition => file.Edition;
+    public string? Edition => file.Edition ?? $"{SizeBytes} bytes";
 
     public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)
     {

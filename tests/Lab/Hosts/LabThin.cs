@@ -22,7 +22,7 @@ internal sealed class LabThin(LabRun run, LabHost host) : IAsyncDisposable
             await host.DoAsync($$"""
                 mkdir -p {{Deadly}}
                 for tool in lvcreate lvchange lvremove lvrename lvextend; do
-                    printf '%s\n' '#!/bin/bash' "/usr/sbin/$tool \"\$@\"; code=\$?" "[[ \"$tool \$*\" == \$DEADLY ]] && kill -9 \$PPID" 'exit $code' >{{Deadly}}/$tool
+                    printf '%s\n' '#!/bin/bash' "/usr/sbin/$tool \"\$@\"; code=\$?" "[[ \"$tool \$*\" == \$DEADLY ]] && echo >>{{Deadly}}/met && [[ \$(wc -l <{{Deadly}}/met) -ge \$NTH ]] && kill -9 \$PPID" 'exit $code' >{{Deadly}}/$tool
                 done
                 chmod +x {{Deadly}}/*
                 """);
@@ -42,10 +42,28 @@ internal sealed class LabThin(LabRun run, LabHost host) : IAsyncDisposable
     /// <param name="command">A pattern of bash for the whole line.</param>
     public async Task KillAsync(string command, string arguments)
     {
-        var outcome = await host.RunAsync($"DEADLY='{command}' PATH={Deadly}:$PATH {LabNode.Program} {arguments}");
+        var outcome = await RunDeadlyAsync(command, 1, arguments);
         Assert.True(outcome.ExitCode == 137, $"'{arguments}' was to be killed after '{command}', and ended with {outcome.ExitCode}: {outcome.Excerpt}");
         await CheckPoolAsync();
     }
+
+    /// <summary>A verb is killed after its first command of lvm2, then after its second, and so on until it ends by itself.</summary>
+    /// <remarks>lvremove does not count: each run begins with one, for what the run before it left.</remarks>
+    /// <param name="check">A script that must succeed after each run.</param>
+    public async Task KillAtEachStepAsync(string arguments, string check)
+    {
+        for (var (step, code) = (1, 137); code != 0; step++)
+        {
+            var outcome = await RunDeadlyAsync("!(lvremove*)", step, arguments);
+            code = outcome.ExitCode;
+            Assert.True(code == 137 || (code == 0 && step > 1), $"'{arguments}' ended with {code} in run {step}: {outcome.Excerpt}");
+            await CheckPoolAsync();
+            await host.DoAsync(check);
+        }
+    }
+
+    private Task<ToolOutcome> RunDeadlyAsync(string command, int nth, string arguments) =>
+        host.RunAsync($"rm -f {Deadly}/met; DEADLY='{command}' NTH={nth} PATH={Deadly}:$PATH {LabNode.Program} {arguments}");
 
     /// <summary>What the program says when it refuses.</summary>
     public async Task<string> RefusedAsync(string arguments)

@@ -35,6 +35,10 @@ sealed class Lvm
         }
     }
 
+    /// <summary>One field of <c>lvs</c>, <c>vgs</c> or <c>pvs</c>, a line for each that it reports.</summary>
+    public static async Task<string[]> ReportAsync(string command, string field, params string[] arguments) =>
+        (await HostTool.RunAsync(Package, command, ["--noheadings", "-o", field, .. arguments])).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
     public static Refusal Refused(string what, string complaint) =>
         complaint.Contains("nsufficient free space", StringComparison.Ordinal) || complaint.Contains("nsufficient suitable", StringComparison.Ordinal) || complaint.Contains("ree extents", StringComparison.Ordinal)
             ? Refusal.NoSpace($"{what}: {complaint} Delete volumes, or add a device with 'vgextend'.")

@@ -112,9 +112,10 @@ static class ThinDomain
         }
         await RefuseUsedAsync(store, "removed");
         var group = await store.LookAsync();
+        await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} is as it was");
         var pool = $"{name}/{group.Pool.Name}";
         // With the pool everything in it would go.
-        var inside = (await HostTool.RunAsync("lvm2", "lvs", "--noheadings", "-o", "lv_name", "-S", $"pool_lv={group.Pool.Name}", name)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var inside = await Lvm.ReportAsync("lvs", "lv_name", "-S", $"pool_lv={group.Pool.Name}", name);
         var others = inside.Except(group.All.Select(volume => volume.Name)).ToList();
         // First: what is left after a crash is no domain any more, and adopting it finds it.
         await LeaveAsync(store, name);
@@ -134,8 +135,10 @@ static class ThinDomain
         {
             return $"volume group {name} stays{(rest.Count > 0 ? $", with what is not the domain's: {string.Join(", ", rest)}" : ": it was there before the domain")}.";
         }
+        // The names in the metadata may be other disks' since the host was started again.
+        var devices = await Lvm.ReportAsync("vgs", "pv_name", name);
         await store.Lvm.RunAsync($"volume group {name} stays", "vgremove", name);
-        await store.Lvm.RunAsync("the label of its devices stays", "pvremove", group.Group.PhysicalVolumes.Select(device => device.DeviceHint));
+        await store.Lvm.RunAsync("the label of its devices stays", "pvremove", devices);
         return null;
     }
 

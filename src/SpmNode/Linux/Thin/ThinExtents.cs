@@ -27,7 +27,7 @@ sealed class ThinExtents(ThinStore store, ThinGroup group)
             await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "reserve_metadata_snap");
             try
             {
-                return FileExtents.Compare(await ReadAsync(volume, chunk), since is { IsThin: true } ? await ReadAsync(since, chunk) : null, sizeBytes);
+                return FileExtents.Compare(await ReadAsync(volume, chunk), since is { IsThin: true, Notes.IsLinked: false } ? await ReadAsync(since, chunk) : null, sizeBytes);
             }
             finally
             {

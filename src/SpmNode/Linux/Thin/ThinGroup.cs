@@ -74,6 +74,6 @@ sealed record ThinVolume(LogicalVolume Logical, VolumeNotes Notes, bool IsFinish
     /// <summary>False: a linear one, with all its space.</summary>
     public bool IsThin => Logical.Segments.All(segment => segment.Type.StartsWith("thin", StringComparison.Ordinal));
 
-    public static ThinVolume? Of(LogicalVolume volume) => ThinTags.Parse(volume.Tags, ThinTags.ZeroFromOf(volume.Tags) ?? volume.SizeBytes) is { } notes
+    public static ThinVolume? Of(LogicalVolume volume) => ThinTags.Parse(volume.Tags, volume.SizeBytes) is { } notes
         ? new ThinVolume(volume, notes, !volume.Tags.Contains(ThinTags.Unfinished), ThinTags.TurnOf(volume.Tags)) : null;
 }

@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.Linux.Thin;
 sealed class ThinMaking(ThinStore store)
 {
     /// <summary>Names of what is being made: two volumes of one alias may be, at once.</summary>
-    readonly ConcurrentDictionary<string, bool> coming = [];
+    readonly ConcurrentDictionary<string, Guid> coming = [];
     readonly SemaphoreSlim naming = new(1);
 
     public Task<ThinDraft> MakeAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop) => notes.IsWhole
@@ -21,7 +21,7 @@ sealed class ThinMaking(ThinStore store)
                 throw Refusal.NoSpace($"{what}: --preallocate needs {SizeText.Format(notes.SizeBytes)} of volume group {group.Group.Name}, and the domain may take {SizeText.Format(group.FreeBytes)} more of it. Leave it out: a thin volume takes what is written.");
             }
             await store.Lvm.RunAsync(what, "lvcreate", ["-Wn", "-Zn", "-L", $"{notes.SizeBytes}b", "-n", name, .. tags, group.Group.Name]);
-            await WholeVolumes.ZeroAsync(store.PathOf(name), 0, notes.SizeBytes, progress, stop);
+            await WholeVolumes.ZeroAsync(store.PathOf(name), notes.SizeBytes, progress, stop);
         })
         : DraftAsync(notes, isHidden: false, (group, name, tags) => store.Lvm.RunAsync(
             $"volume {LocalDescription.Called(notes)} was not created", "lvcreate", [notes.IsLinked ? "-ky" : "-kn", "-V", $"{notes.SizeBytes}b", "-T", PoolOf(group), "-n", name, .. tags]));
@@ -40,7 +40,7 @@ sealed class ThinMaking(ThinStore store)
             return notes is { IsWhole: true, IsTemplate: false } && notes.Uuid != from.Uuid
                 ? await DraftAsync(notes, isHidden: true, async (group, name, tags) =>
                 {
-                    var changes = Math.Min(origin.Logical.SizeBytes, group.Group.FreeExtents / 2 * group.Group.ExtentSizeBytes);
+                    var changes = Math.Min(origin.Logical.SizeBytes, group.FreeBytes / group.Group.ExtentSizeBytes / 2 * group.Group.ExtentSizeBytes);
                     await store.Lvm.RunAsync(what, "lvcreate", ["-s", "-L", $"{Math.Max(changes, group.Group.ExtentSizeBytes)}b", "-n", name, .. tags, store.NameOf(origin)]);
                 })
                 : throw Refusal.Unsupported($"{what}: it has all its space of its own (--preallocate) and shares no blocks. 'spm volume export' and 'spm volume import' make a copy that does.");
@@ -55,7 +55,8 @@ sealed class ThinMaking(ThinStore store)
         });
     }
 
-    public bool IsMaking(string name) => coming.ContainsKey(name);
+    /// <remarks>Not by its name: a preallocated one gets another before it is published.</remarks>
+    public bool IsMaking(Guid volume) => coming.Values.Contains(volume);
 
     static string PoolOf(ThinGroup group) => $"{group.Group.Name}/{group.Pool.Name}";
 
@@ -87,7 +88,7 @@ sealed class ThinMaking(ThinStore store)
             var others = coming.Keys.ToHashSet();
             var group = await store.LookAsync();
             var name = isHidden ? ThinNames.Draft + notes.Uuid.ToString("n") : ThinNames.Of(group.Group.Name, notes, candidate => group.HasName(candidate) || others.Contains(candidate));
-            coming[name] = true;
+            coming[name] = notes.Uuid;
             return (group, name);
         }
         finally

@@ -128,13 +128,14 @@ class ThinStore : ILocalStore
 
     public Task<StoredVolume> ReachAsync(StoredVolume template, CancellationToken stop) => linked.ReachAsync(template, stop);
 
-    public Task<IVolumeDraft> LinkAsync(StoredVolume template, VolumeNotes notes) => MakeAsync(notes, new Progress<double>(), CancellationToken.None);
+    public Task<IVolumeDraft> LinkAsync(StoredVolume template, VolumeNotes notes) =>
+        MakeAsync(notes with { Edition = linked.EditionOf(template.Uuid) }, new Progress<double>(), CancellationToken.None);
 
     public async Task UnlinkAsync(StoredVolume volume, IProgress<double> progress, CancellationToken stop)
     {
         var there = await RequireAsync(volume.Uuid);
         await linked.UnlinkAsync(last, there, progress, stop);
-        kept.Keep(volume.Notes with { IsLinked = false });
+        kept.Keep(volume.Notes with { IsLinked = false, Edition = null });
     }
 
     public async Task NoteAsync(VolumeNotes notes)
@@ -181,6 +182,7 @@ class ThinStore : ILocalStore
     {
         var group = await LookAsync();
         var what = $"volume {LocalDescription.Called(volume.Notes)} was not deleted";
+        await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All.Where(one => one.Notes.Uuid == volume.Uuid), what);
         // First: a template that is gone would still be known.
         await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, volume.Uuid), [], what);
         var names = group.All.Where(one => one.IsFinished && one.Notes.Uuid == volume.Uuid).Select(NameOf).ToList();
@@ -261,8 +263,13 @@ class ThinStore : ILocalStore
         var group = await LookAsync();
         var items = new List<GarbageItem>();
         // Whoever does not own the domain cannot tell them from what is being made.
-        foreach (var left in group.All.Where(volume => owner is not null && !volume.IsFinished && !making.IsMaking(volume.Name)))
+        foreach (var left in group.All.Where(volume => owner is not null && !volume.IsFinished))
         {
+            // In this order: one that was published since the first look is not being made any more, either.
+            if (making.IsMaking(left.Notes.Uuid) || !(await LookAsync()).All.Any(now => now.Logical.Uuid == left.Logical.Uuid && !now.IsFinished))
+            {
+                continue;
+            }
             var found = new GarbageItem("creation", NameOf(left), "nobody makes it any more", "remove it");
             var complaint = remove ? await Lvm.TryAsync("lvremove", NameOf(left)) : null;
             items.Add(remove ? found with { Outcome = complaint ?? "removed", Collected = complaint is null } : found);

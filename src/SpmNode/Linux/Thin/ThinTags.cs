@@ -12,7 +12,7 @@ namespace OvirtSpm.SpmNode.Linux.Thin;
 /// SPM_KNOWN_UUID/TAG       on the pool: a tag of a volume that is only known
 /// SPM_VOLUME_UUID          on a volume of ours
 /// SPM_UNFINISHED           nobody sees it yet
-/// SPM_ZERO_FROM=BYTES      from there on it may still have what others left
+/// SPM_EDITION=TEXT         of a linked volume: what its template was when it was made
 /// SPM_TURN=2               of two finished ones with one uuid the higher counts
 /// SPM_ALIAS=web&amp;32&amp;7       a value, coded as oVirt does; a long one goes on in SPM_ALIAS.2=
 /// </code>
@@ -22,7 +22,7 @@ static class ThinTags
     public const string Domain = "SPM_THIN_", Pool = "SPM_POOL_", Volume = "SPM_VOLUME_", Known = "SPM_KNOWN_", Unfinished = "SPM_UNFINISHED";
 
     const string Ours = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN", Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
-        Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", ZeroFrom = "ZERO_FROM";
+        Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", Edition = "EDITION";
 
     /// <summary>lvm2 allows more in some versions, and says so in none.</summary>
     const int LongestValue = 900;
@@ -36,6 +36,7 @@ static class ThinTags
         Add(tags, Origin, notes.Origin == Guid.Empty ? null : $"{notes.Origin}");
         Add(tags, From, notes.From?.Uri);
         Add(tags, Format, notes.From?.Format);
+        Add(tags, Edition, notes.Edition);
         AddIf(tags, Template, notes.IsTemplate);
         AddIf(tags, Whole, notes.IsWhole);
         AddIf(tags, Resets, notes.Resets);
@@ -56,6 +57,7 @@ static class ThinTags
         IsWhole = tags.Contains(Whole),
         Resets = tags.Contains(Resets),
         IsLinked = tags.Contains(Linked),
+        Edition = ValueOf(tags, Edition),
         From = ValueOf(tags, From) is { } uri ? new TemplateOrigin(uri, ValueOf(tags, Format) ?? "raw", tags.Contains(AllowDevices)) : null,
     };
 
@@ -84,11 +86,6 @@ static class ThinTags
 
     /// <returns>0 for one that never took another one's place.</returns>
     public static int TurnOf(IReadOnlyCollection<string> tags) => int.TryParse(ValueOf(tags, Turn), out var turn) ? turn : 0;
-
-    /// <summary>The volume became larger, and from there on it may have what others left.</summary>
-    public static string OfZeroFrom(long offsetBytes) => $"{Ours}{ZeroFrom}={offsetBytes}";
-
-    public static long? ZeroFromOf(IReadOnlyCollection<string> tags) => long.TryParse(ValueOf(tags, ZeroFrom), out var offset) ? offset : null;
 
     public static void Add(ICollection<string> tags, string key, string? value)
     {

@@ -19,13 +19,6 @@ sealed class ThinTidying(ThinStore store)
         {
             await store.Lvm.TryAsync("lvchange", ["-pr", .. open]);
         }
-        foreach (var volume in group.Finished)
-        {
-            if (ThinTags.ZeroFromOf(volume.Logical.Tags) is { } from)
-            {
-                await new WholeVolumes(store).FinishAsync(volume, from, volume.Logical.SizeBytes);
-            }
-        }
     }
 
     List<string> Unmapped(ThinGroup group) =>

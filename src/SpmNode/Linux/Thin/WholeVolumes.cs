@@ -1,42 +1,51 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.LocalPool;
+using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Linux.Thin;
 
 /// <summary>Volumes that have all their space from the beginning: linear ones beside the pool, which may get what others left, and so are zeroed.</summary>
 sealed class WholeVolumes(ThinStore store)
 {
+    /// <summary>The new extents are zeroed as a draft first. Once they are the volume's, a guest may use them, also after a crash.</summary>
     public async Task ExtendAsync(ThinVolume volume, long sizeBytes, string what)
     {
-        var from = volume.Logical.SizeBytes;
-        // First: whoever comes after a crash must know from where on it has to be zeroed.
-        await store.Lvm.RunAsync(what, "lvchange", "--addtag", ThinTags.OfZeroFrom(from), store.NameOf(volume));
-        if (await store.Lvm.TryAsync("lvextend", "-L", $"{sizeBytes}b", store.NameOf(volume)) is { } complaint)
+        var (more, free) = (sizeBytes - volume.Logical.SizeBytes, (await store.LookAsync()).FreeBytes);
+        if (more > free)
         {
-            await store.Lvm.RunAsync(what, "lvchange", "--deltag", ThinTags.OfZeroFrom(from), store.NameOf(volume));
-            throw Lvm.Refused(what, complaint);
+            throw Refusal.NoSpace($"{what}: it needs {SizeText.Format(more)} more, and the domain may take {SizeText.Format(free)} of its volume group. Delete volumes, or add a device with 'vgextend'.");
         }
-        await FinishAsync(volume, from, sizeBytes);
+        string[] zeroed;
+        await using (var draft = await store.MakeAsync(new VolumeNotes(Guid.NewGuid(), VolumeContent.Disk, more) { IsWhole = true }, new Progress<double>(), CancellationToken.None))
+        {
+            zeroed = await Lvm.ReportAsync("lvs", "seg_pe_ranges", draft.Path);
+        }
+        // These and no others: lvm2 refuses if somebody has taken one meanwhile.
+        await store.Lvm.RunAsync(what, "lvextend", ["-L", $"{sizeBytes}b", store.NameOf(volume), .. zeroed]);
     }
 
-    /// <summary>What an extend began.</summary>
-    public async Task FinishAsync(ThinVolume volume, long fromBytes, long sizeBytes)
+    /// <summary>lvm2 removes the snapshots of such a volume with it.</summary>
+    public static async Task RefuseOthersSnapshotsAsync(ThinGroup group, IEnumerable<ThinVolume> leaving, string what)
     {
-        if (sizeBytes > fromBytes)
+        foreach (var volume in leaving.Where(volume => !volume.IsThin))
         {
-            await ZeroAsync(store.PathOf(volume.Name), fromBytes, sizeBytes, new Progress<double>(), CancellationToken.None);
+            var snapshots = await Lvm.ReportAsync("lvs", "lv_name", "-S", $"origin={volume.Name}", group.Group.Name);
+            if (snapshots.Except(group.All.Select(ours => ours.Name)).FirstOrDefault() is { } theirs)
+            {
+                throw Refusal.Conflict($"{what}: {group.Group.Name}/{theirs} is a snapshot of {volume.Name} that is not the domain's, and would be lost. Remove it with 'lvremove' first.");
+            }
         }
-        await store.Lvm.RunAsync($"the end of {store.NameOf(volume)} is zeroed once more at the next start", "lvchange", "--deltag", ThinTags.OfZeroFrom(fromBytes), store.NameOf(volume));
     }
 
-    public static async Task ZeroAsync(string path, long fromBytes, long toBytes, IProgress<double> progress, CancellationToken stop)
+    public static async Task ZeroAsync(string path, long toBytes, IProgress<double> progress, CancellationToken stop)
     {
         using var device = DirectBlockDevice.Open(path, minimumBytes: toBytes);
         var lane = device.OpenLane("zeroing", threads: 1);
-        for (var at = fromBytes; at < toBytes; at += DeviceGeometry.LongestStepBytes)
+        for (var at = 0L; at < toBytes; at += DeviceGeometry.LongestStepBytes)
         {
             stop.ThrowIfCancellationRequested();
             await lane.ZeroAsync(at, Math.Min(DeviceGeometry.LongestStepBytes, toBytes - at), mayPunch: false);
-            progress.Report(Math.Min(1, (double)(at + DeviceGeometry.LongestStepBytes - fromBytes) / (toBytes - fromBytes)));
+            progress.Report(Math.Min(1, (double)(at + DeviceGeometry.LongestStepBytes) / toBytes));
         }
         await lane.FlushAsync();
     }

@@ -49,6 +49,12 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
         return order.Socket;
     }
 
+    public string? EditionOf(Guid template)
+    {
+        using var file = PieceFile.TryOpen(CacheOf(template), _ => { });
+        return file?.Edition;
+    }
+
     public async Task StopAsync(Guid template)
     {
         var (held, owner) = (KeeperOf(template), CacheServer.OwnerOf(CacheOf(template)));

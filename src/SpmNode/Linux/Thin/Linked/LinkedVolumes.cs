@@ -24,6 +24,8 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
 
     public static string PathOf(Guid volume) => $"/dev/mapper/{LinkedMaps.NameOf(volume)}";
 
+    public string? EditionOf(Guid template) => templates.EditionOf(template);
+
     /// <returns>The template, with the size of its disk.</returns>
     public async Task<StoredVolume> ReachAsync(StoredVolume template, CancellationToken stop)
     {
@@ -51,7 +53,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         await alone.WaitAsync();
         try
         {
-            var device = await ConnectAsync(TemplateOf(group, volume), CancellationToken.None);
+            var device = await ConnectAsync(group, volume, CancellationToken.None);
             await store.Lvm.RunAsync(what, "lvchange", "-ay", "-K", store.NameOf(volume));
             return Maps.Make(volume.Notes.Uuid, group.MapOf(volume.Logical), group.PoolMap, device, volume.Logical.SizeBytes, readOnly);
         }
@@ -99,7 +101,11 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     /// <remarks>Killed in between it is still linked, and reads the same: what was written is its own now.</remarks>
     public async Task UnlinkAsync(ThinGroup group, ThinVolume volume, IProgress<double> progress, CancellationToken stop)
     {
+        await store.Pool.ReadyAsync($"volume {LocalDescription.Called(volume.Notes)} is still linked");
         var path = await AttachAsync(group, volume, readOnly: false);
+        // The template may need more than the pool has, and a command has no node that looks after it.
+        using var copied = new CancellationTokenSource();
+        var tending = store.Pool.TendAsync(copied.Token);
         try
         {
             var own = await new ThinExtents(store, group).CompareAsync(volume, null, volume.Logical.SizeBytes);
@@ -107,16 +113,15 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         catch (IOException failed)
         {
-            await DetachAsync(group, volume);
-            throw Refusal.Unavailable($"volume {LocalDescription.Called(volume.Notes)} is still linked, since not all of its template can be read: {failed.Message} Where the template comes from has to be there; then do it again.");
+            throw Refusal.Unavailable($"volume {LocalDescription.Called(volume.Notes)} is still linked, since not all of its template was copied: {failed.Message} Where the template comes from has to be there, and the pool needs room; then do it again.");
         }
-        catch
+        finally
         {
+            await copied.CancelAsync();
+            await tending;
             await DetachAsync(group, volume);
-            throw;
         }
-        await DetachAsync(group, volume);
-        var (linked, free) = (ThinTags.Of(volume.Notes), ThinTags.Of(volume.Notes with { IsLinked = false }));
+        var (linked, free) = (ThinTags.Of(volume.Notes), ThinTags.Of(volume.Notes with { IsLinked = false, Edition = null }));
         // One commit: without the flag lvm2 maps it by itself, and that map must not be one that still needs the template.
         await store.Lvm.RunAsync($"{store.NameOf(volume)} stays linked", "lvchange", ["-kn", .. Lvm.Remove(linked.Except(free)), store.NameOf(volume)]);
         await store.Lvm.RunAsync($"{store.NameOf(volume)} is independent of its template, but not mapped", "lvchange", "-ay", store.NameOf(volume));
@@ -182,7 +187,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         {
             try
             {
-                await ConnectAsync(TemplateOf(group, volume), stop);
+                await ConnectAsync(group, volume, stop);
             }
             catch (Exception later) when (later is Refusal or IOException or OperationCanceledException)
             {
@@ -191,8 +196,21 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
     }
 
-    async Task<string> ConnectAsync(VolumeNotes template, CancellationToken stop) =>
-        await NbdDevices.ConnectAsync(await templates.ServeAsync(template, stop), template.Name, stop);
+    async Task<string> ConnectAsync(ThinGroup group, ThinVolume volume, CancellationToken stop)
+    {
+        var template = TemplateOf(group, volume);
+        var socket = await templates.ServeAsync(template, stop);
+        if (volume.Notes.Edition is { } wanted && EditionOf(template.Uuid) is { } found && found != wanted)
+        {
+            // What was kept of it was lost, and the address has another image: the guest's writes would lie over that.
+            if (!group.Finished.Any(other => other.Notes.Origin == template.Uuid && other.Notes.Edition == found))
+            {
+                await templates.ForgetAsync(template.Uuid);
+            }
+            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} was made from another image than its template's address has ({wanted}, not {found}). Bring the old one back.");
+        }
+        return await NbdDevices.ConnectAsync(socket, template.Name, stop);
+    }
 
     /// <summary>lvm2's own map, too: whoever read that would find zeros.</summary>
     /// <returns>False: somebody has it open, and all stays.</returns>
