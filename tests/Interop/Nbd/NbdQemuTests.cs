@@ -47,7 +47,7 @@ public class NbdQemuTests(ITestOutputHelper output)
         var runs = map.RootElement.EnumerateArray().Select(run => (
             run.GetProperty("start").GetInt64(), run.GetProperty("length").GetInt64(), run.GetProperty("data").GetBoolean(), run.GetProperty("zero").GetBoolean()));
         Assert.Equal([(0L, 8L * MiB, true, false), (8L * MiB, (1L << 30) - 8 * MiB, false, true)], runs);
-        Assert.Empty(volume.Asked);
+        Assert.False(volume.FirstAsked.IsCompleted);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public class NbdQemuTests(ITestOutputHelper output)
         var writer = Start("qemu-io", [.. Io(volume.Raw(), "write -P 0x77 3M 2M", "read -P 0x77 3M 2M")]);
         await HeldAsync(volume);
         Assert.False(writer.HasExited);
-        Assert.Equal(5 * MiB, volume.Asked[0]);
+        Assert.Equal(5 * MiB, await volume.FirstAsked.WaitAsync(TimeSpan.FromMinutes(1)));
         volume.GrowTo(2);
         Assert.Contains("wrote 2097152/2097152", await EndAsync(writer));
         Assert.All(volume.Stored(3 * MiB, 2 * MiB), value => Assert.Equal(0x77, value));

@@ -15,6 +15,7 @@ internal sealed class NbdVolume : IAsyncDisposable
     readonly DirectBlockDevice device;
     readonly DeviceLane lane;
     readonly List<VolumeSegment> segments = [];
+    readonly TaskCompletionSource<long> firstAsked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     readonly long lunBytes;
     ulong seqno;
     NbdServer? server;
@@ -46,7 +47,7 @@ internal sealed class NbdVolume : IAsyncDisposable
             sectorSize,
             new GrowthCallback((wanted, _) =>
             {
-                Asked.Add(wanted);
+                firstAsked.TrySetResult(wanted);
                 if (growByItself)
                 {
                     GrowTo((int)((wanted + ExtentBytes - 1) / ExtentBytes));
@@ -65,7 +66,8 @@ internal sealed class NbdVolume : IAsyncDisposable
 
     public VolumeExport Export { get; }
 
-    public List<long> Asked { get; } = [];
+    /// <summary>A write counts as held a moment before its space is asked for.</summary>
+    public Task<long> FirstAsked => firstAsked.Task;
 
     public string Uri => $"nbd+unix:///vol?socket={SocketPath}";
 
