@@ -8,6 +8,8 @@ internal static class LabDemo
     /// <summary>Options follow.</summary>
     public const string Command = "unshare -m sh /run/demo.sh";
 
+    public static readonly TimeSpan Patience = TimeSpan.FromHours(1);
+
     public static async Task<LabHost> BootAsync(LabRun run)
     {
         var host = await run.BootAsync(1, run.CreateLun("disk", 8L << 30));
@@ -33,7 +35,7 @@ internal static class LabDemo
         await using var said = new FileStream(Path.Combine(host.Share, "said"), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite);
         await using var terminal = Console.OpenStandardError();
         var words = options.Select(option => $"'{option.Replace("'", @"'\''", StringComparison.Ordinal)}'");
-        var showing = host.RunAsync($"{Command} {string.Join(' ', words)} 2>>{said.Name}");
+        var showing = host.RunAsync($"{Command} {string.Join(' ', words)} 2>>{said.Name}", Patience);
         for (var hasEnded = false; !hasEnded;)
         {
             hasEnded = await Task.WhenAny(showing, Task.Delay(500)) == showing;
