@@ -83,13 +83,15 @@ read_arguments() {
     [[ $limit =~ ^[1-9][0-9]*$ ]] || { say "SPM_TEST_TIMEOUT=$limit is not a number of seconds."; exit 2; }
 }
 
+project_of() { case $1 in *.Seeds | Lab.*) echo "${1%.*}" ;; *) echo "$1" ;; esac; }
+
 # One a line, in the order in which they start: the seeds first and alone, since how many there are in their time depends on it; then the
-# slow ones, beside them the others; at the end, alone again, the virtual hosts.
+# slow ones, beside them the others; at the end, alone again, the virtual hosts, each with a core.
 projects_to_run() {
     local name project
-    for name in Simulation.Seeds Interop Simulation "$root"/tests/*/*.csproj Lab; do
+    for name in Simulation.Seeds Interop Simulation "$root"/tests/*/*.csproj Lab.Thin Lab.Share Lab; do
         [[ $name == */Lab.csproj ]] && continue
-        name=${name##*/} name=${name%.csproj} project=${name%.Seeds}
+        name=${name##*/} name=${name%.csproj} project=$(project_of "$name")
         # Its program alone may be left of a project that is gone.
         [[ -f $root/tests/$project/$project.csproj && -x $root/tests/$project/bin/Release/net10.0/$project ]] || continue
         [[ ${#only[@]} -eq 0 || " ${only[*]} " == *" $project "* ]] && printf '%s\n' "$name"
@@ -100,22 +102,26 @@ projects_to_run() {
 run_projects() {
     local name project part pid status start
     local -A name_of=() start_of=()
+    # These need one virtual host each, so the two groups run side by side.
+    local thin=(-class '*.Lab.Thin*' -class '*.LinkedVolumeTests') share=(-class '*.ShareTests' -class '*.FileDomainTests')
     trap 'kill "${!name_of[@]}" 2>/dev/null; wait; exit 130' INT TERM HUP
 
     for name in "$@" ''; do
         # Seeds and emulated hosts take every core there is, so they are alone. The empty name waits for all.
-        while ((${#name_of[@]} >= 2)) || [[ ( -z $name || $name == Lab || " ${name_of[*]-} " == *.Seeds* ) && ${#name_of[@]} -gt 0 ]]; do
+        while ((${#name_of[@]} >= 2)) || [[ ( -z $name || $name == Lab || $name == Lab.Thin || " ${name_of[*]-} " == *.Seeds* ) && ${#name_of[@]} -gt 0 ]]; do
             wait -n -p pid "${!name_of[@]}" 2>/dev/null     # a crash is reported below, not by the shell
             status=$?
             finish "${name_of[$pid]}" "$status" "${start_of[$pid]}"
             unset "name_of[$pid]"
         done
         [[ -n $name ]] || continue
-        start=${EPOCHREALTIME/[.,]/} project=${name%.Seeds}
+        start=${EPOCHREALTIME/[.,]/} project=$(project_of "$name")
         case $name in
             Simulation.Seeds) part=(-trait part=seeds) ;;
             Simulation) part=(-trait- part=seeds) ;;
-            Lab) part=(-showLiveOutput) ;;
+            Lab.Thin) part=(-showLiveOutput "${thin[@]}") ;;
+            Lab.Share) part=(-showLiveOutput "${share[@]}") ;;
+            Lab) part=(-showLiveOutput "${thin[@]/#-class/-class-}" "${share[@]/#-class/-class-}") ;;
             *) part=() ;;
         esac
         # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.
