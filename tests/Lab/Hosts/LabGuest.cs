@@ -9,6 +9,8 @@ internal sealed class LabGuest
     /// <summary>Slot and block are both taken from the number of the write: what was in a slot before is always another block. A write
     /// that failed is tried again, so that at most one slot is in doubt.</summary>
     private const string Loop = """
+        # Open all the time, as QEMU has it: a node that starts makes anew a map with a tail that nobody has open.
+        exec 9<$device
         while [ ! -e stop ]; do
             n=$((n + 1)); slot=$((n % 16)); block=$((n % 5))
             echo $slot >trying
