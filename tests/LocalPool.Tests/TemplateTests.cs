@@ -29,9 +29,10 @@ public class TemplateTests(BtrfsDisk disk)
         await using var pool = await disk.OwnAsync(far);
         await pool.Pool.AskAsync(new AddTemplateRequest($"{Guid.NewGuid()}", "test:a", "raw", "deb"));
         using CancellationTokenSource one = new(), two = new();
-        var seen = new List<double>();
-        var fetches = new[] { one, two }.Select(stop => pool.Pool.AskAsync(new FetchTemplateRequest("deb"), new Seen(seen), stop.Token)).ToList();
-        await far.Begun.Task;
+        Seen[] seen = [new(), new()];
+        var fetches = new[] { one, two }.Zip(seen, (stop, told) => pool.Pool.AskAsync(new FetchTemplateRequest("deb"), told, stop.Token)).ToList();
+        // That the copy has begun does not say that both wait for it; that both are told of it does.
+        await Task.WhenAll(seen[0].Progress.Task, seen[1].Progress.Task, far.Begun.Task).WaitAsync(TimeSpan.FromMinutes(2));
         one.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetches[0]);
         Assert.Single(Directory.EnumerateDirectories($"{pool.Path}/part"));
@@ -107,13 +108,15 @@ public class TemplateTests(BtrfsDisk disk)
         return made;
     }
 
-    sealed class Seen(List<double> values) : IProgress<double>
+    sealed class Seen : IProgress<double>
     {
+        public TaskCompletionSource Progress { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
         public void Report(double value)
         {
-            lock (values)
+            if (value > 0)
             {
-                values.Add(value);
+                Progress.TrySetResult();
             }
         }
     }
