@@ -11,7 +11,7 @@ public static class VolumeText
 {
     public const string Suffix = ".meta";
 
-    private const string MovedKey = "SPM_MOVED_FROM=", PartKey = "SPM_PART_OF=";
+    private const string MovedKey = "SPM_MOVED_FROM", PartKey = "SPM_PART_OF";
 
     public static SlotError TryWrite(VolumeSlot slot, out byte[] text)
     {
@@ -41,16 +41,9 @@ public static class VolumeText
     /// <summary>The volume that was written into this one in part.</summary>
     public static Guid? PartOf(VolumeSlot slot) => Read(slot, PartKey);
 
-    public static VolumeSlot WithMovedFrom(this VolumeSlot slot, Guid? domain) => With(slot, MovedKey, domain);
+    public static VolumeSlot WithMovedFrom(this VolumeSlot slot, Guid? domain) => slot.WithOther(MovedKey, domain?.ToString());
 
-    public static VolumeSlot WithPartOf(this VolumeSlot slot, Guid? volume) => With(slot, PartKey, volume);
+    public static VolumeSlot WithPartOf(this VolumeSlot slot, Guid? volume) => slot.WithOther(PartKey, volume?.ToString());
 
-    private static Guid? Read(VolumeSlot slot, string key) =>
-        slot.OtherLines.Split('\n').FirstOrDefault(line => line.StartsWith(key, StringComparison.Ordinal)) is { } line && Guid.TryParseExact(line.AsSpan(key.Length), "D", out var uuid) ? uuid : null;
-
-    private static VolumeSlot With(VolumeSlot slot, string key, Guid? value)
-    {
-        var others = slot.OtherLines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => !line.StartsWith(key, StringComparison.Ordinal));
-        return slot with { OtherLines = string.Concat((value is { } uuid ? others.Append($"{key}{uuid}") : others).Order(StringComparer.Ordinal).Select(line => line + "\n")) };
-    }
+    private static Guid? Read(VolumeSlot slot, string key) => Guid.TryParseExact(slot.Other(key), "D", out var uuid) ? uuid : null;
 }

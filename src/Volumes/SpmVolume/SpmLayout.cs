@@ -15,7 +15,8 @@ namespace OvirtSpm.Volumes.SpmVolume;
 ///   114 MiB    grants, first copies           number g in sector g − 1
 ///   115 MiB    grants, second copies          number g in sector g − 1
 ///   116 MiB    the pool's authority, one sector    117 MiB    the same once more
-///   118 MiB    not used
+///   118 MiB    verdicts, first copies             host h in sector h − 1
+///   119 MiB    verdicts, second copies            host h in sector h − 1
 ///   120 MiB    the pool's history, 8 MiB          see <see cref="EventLog.EventRing"/>; programs that do not know it leave it alone
 /// </code>
 /// From 112 MiB on the place is the same in every domain and does not stand in the superblock: a domain has these bytes, as zeros, from the day it
@@ -43,6 +44,9 @@ public sealed record SpmLayout
 
     /// <summary>Two copies, a mebibyte apart.</summary>
     public static readonly Region Authority = new(116 * MiB, 2 * MiB);
+
+    /// <summary>Two copies of every host's, a mebibyte apart.</summary>
+    public static readonly Region Verdicts = new(118 * MiB, 2 * MiB);
 
     /// <summary>The pool's history. Not in the superblock: domains that were made before there was one have the same space unused.</summary>
     public static readonly Region Events = new(120 * MiB, 8 * MiB);
@@ -97,6 +101,9 @@ public sealed record SpmLayout
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)copy, 1u);
         return MemberRecords.OffsetBytes + copy * MiB + (long)(Checked(host) - 1) * SectorSize;
     }
+
+    /// <param name="copy">0 or 1.</param>
+    public long VerdictOffsetBytes(int host, int copy) => Verdicts.OffsetBytes + copy * MiB + (long)(Checked(host) - 1) * SectorSize;
 
     /// <param name="part">0, or 1 on 512-byte sectors.</param>
     public long MapOffsetBytes(int host, int part)

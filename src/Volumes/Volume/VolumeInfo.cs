@@ -18,6 +18,9 @@ public sealed record VolumeInfo(
 {
     public string? Alias => Slot?.Alias;
 
+    /// <summary>G1. Null for nearly every volume.</summary>
+    public LiveMark? Mark => LiveMark.Of(Slot);
+
     /// <summary>
     /// The volume below. The slot's word counts where it can be read: a merge writes it there first, the tag follows.
     /// </summary>

@@ -51,11 +51,15 @@ public static class VolumeReference
         return candidates switch
         {
             [var only] => new VolumeResolution.Found(only),
+            [var one, var other] when (Heir(one, other) ?? Heir(other, one)) is { } heir && one.Alias == reference && other.Alias == reference => new VolumeResolution.Found(heir),
             [] => new VolumeResolution.Unknown(
                 $"no volume has the uuid or alias '{Shown(reference)}', or a uuid that begins with it (at least {ShortestPrefix} characters); 'spm volume list' shows all volumes"),
             _ => new VolumeResolution.Ambiguous(candidates, $"'{Shown(reference)}' matches {candidates.Length} volumes, give the uuid of one: {List(candidates)}"),
         };
     }
+
+    /// <summary>A name goes from one layer of a disk to the next by two writes. In between both have it.</summary>
+    private static VolumeInfo? Heir(VolumeInfo child, VolumeInfo parent) => child.Parent == parent.Uuid && child.Mark is not null ? child : null;
 
     private static bool IsPrefix(string reference, VolumeInfo volume) =>
         reference.Length >= ShortestPrefix && volume.Uuid != Guid.Empty && volume.Name.StartsWith(reference, StringComparison.OrdinalIgnoreCase);

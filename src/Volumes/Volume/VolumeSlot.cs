@@ -58,6 +58,17 @@ public sealed record VolumeSlot
     /// <summary>The name a person gave the disk, null when the description does not carry one.</summary>
     public string? Alias => DiskAlias.Of(Description);
 
+    /// <returns>The value of one of <see cref="OtherLines"/>; null when there is none.</returns>
+    public string? Other(string key) => OtherLines.Length == 0 ? null
+        : OtherLines.Split('\n').FirstOrDefault(line => line.StartsWith(key + "=", StringComparison.Ordinal))?[(key.Length + 1)..];
+
+    /// <param name="value">Null removes the line.</param>
+    public VolumeSlot WithOther(string key, string? value)
+    {
+        var others = OtherLines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => !line.StartsWith(key + "=", StringComparison.Ordinal));
+        return this with { OtherLines = string.Concat((value is null ? others : others.Append($"{key}={value}")).Order(StringComparer.Ordinal).Select(line => line + "\n")) };
+    }
+
     public VolumeSlot WithNextGeneration() => this with { Generation = Generation >= MaximumGeneration ? 0 : Generation + 1 };
 
     /// <summary>The longest text that any later operation writes for it: what a description has to leave room for.</summary>
