@@ -34,7 +34,7 @@ public sealed record BlockLook(
         var values = await Task.WhenAll(replies);
         // QEMU 7.2 ends with a segmentation fault when it is asked for its nodes while a stream job has ended and is not dismissed:
         // the job's filter node has lost the node under it. libvirt dismisses a moment later, so no such job may be there at all.
-        if (Items(values[0]).Any(job => job.Text("type") == "stream"))
+        if (values[0].Items().Any(job => job.Text("type") == "stream"))
             return Read(default, values[1], values[2], values[3]).WithNodesOf(last);
         var nodes = await session.ExecuteAsync("query-named-block-nodes", static json => json.WriteBoolean("flat", true), stop);
         return Read(nodes, values[1], values[2], values[3]);
@@ -44,13 +44,13 @@ public sealed record BlockLook(
     public static BlockLook Read(JsonElement nodes, JsonElement stats, JsonElement devices, JsonElement status)
     {
         Dictionary<string, NodeDescription> byName = [];
-        foreach (var node in Items(nodes))
+        foreach (var node in nodes.Items())
             if (node.Text("node-name") is { Length: > 0 } name)
                 byName[name] = new(name, node.Text("drv") ?? "", node.Text("file") ?? "", node.Flag("ro"), node.Number("write_threshold") ?? 0);
 
         Dictionary<string, long> highest = [];
         Dictionary<string, string> below = [];
-        foreach (var node in Items(stats))
+        foreach (var node in stats.Items())
         {
             if (node.Text("node-name") is not { Length: > 0 } name)
                 continue;
@@ -73,7 +73,7 @@ public sealed record BlockLook(
 
     public static IReadOnlyList<DeviceStatus> ReadDevices(JsonElement devices) =>
     [
-        .. Items(devices).Select(device => new DeviceStatus(
+        .. devices.Items().Select(device => new DeviceStatus(
             device.Text("device") is { Length: > 0 } name ? name : device.Text("qdev") ?? "?",
             device.Member("inserted")?.Text("node-name") ?? "", device.Text("io-status") ?? "",
             device.Member("inserted")?.Text("file") ?? "", device.Member("inserted")?.Flag("ro") ?? false)),
@@ -91,7 +91,4 @@ public sealed record BlockLook(
         }
         return this with { Nodes = nodes };
     }
-
-    private static IEnumerable<JsonElement> Items(JsonElement list) =>
-        list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
 }

@@ -108,6 +108,12 @@ internal sealed class GuestDisks(
             ApplyPauses(look);
     }
 
+    public void ForgetSizes()
+    {
+        disks.RemoveAll(disk => !disk.Present);
+        DetachAll("its sizes are read anew");
+    }
+
     public void DetachAll(string reason)
     {
         foreach (var disk in disks)

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using OvirtSpm.Monitor.Orders;
 using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.Monitor.Watermark;
 
@@ -23,7 +24,7 @@ public sealed partial class GuestWatch
 
     private CancellationToken stop;
     private ITimer? lookTimer;
-    private QmpSession? session;
+    private volatile QmpSession? session;
     private long sessions, runChanges;
     private bool looked, looking, lookAgain;
     private BlockLook? lastLook;
@@ -80,6 +81,16 @@ public sealed partial class GuestWatch
 
     /// <summary>Looks at the guest's disks now, for example after one was plugged in: QEMU sends no event for that.</summary>
     public void LookNow() => Post(Look);
+
+    /// <summary>After a change of the guest's disks: reads their sizes anew, and forgets those that are gone.</summary>
+    public void LookAnew() => Post(() =>
+    {
+        disks.ForgetSizes();
+        Look();
+    });
+
+    /// <summary>For the session of this moment; null while there is none.</summary>
+    public GuestOrders? Orders => session is { } current ? new(current) : null;
 
     private void Post(Action action) => queue.Writer.TryWrite(action);
 

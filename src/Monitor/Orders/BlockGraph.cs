@@ -1,0 +1,70 @@
+using System.Text.Json;
+using OvirtSpm.Monitor.Guests;
+
+namespace OvirtSpm.Monitor.Orders;
+
+/// <param name="IsWhole">It has recorded every write since it was made.</param>
+public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPersistent, bool IsWhole);
+
+/// <summary>One image that QEMU has open.</summary>
+/// <param name="Node">Its format node.</param>
+/// <param name="FileNode">The node that has the socket, device or file open.</param>
+/// <param name="Path">Empty where it is none of these.</param>
+/// <param name="KeepsBitmaps">The image can store them.</param>
+public sealed record OpenImage(string Node, string FileNode, string Path, string Format, long SizeBytes, bool ReadOnly, bool KeepsBitmaps, IReadOnlyList<DirtyBitmap> Bitmaps);
+
+/// <summary>What a device or an export of QEMU uses.</summary>
+/// <param name="Root">The node that it is attached to; a filter may stand between that and the first image.</param>
+/// <param name="Images">The top first.</param>
+public sealed record OpenChain(string Root, IReadOnlyList<OpenImage> Images);
+
+/// <summary>QEMU's images, and which lies on which.</summary>
+/// <param name="Images">Also those that nothing uses.</param>
+/// <param name="Exports">Their ids.</param>
+/// <param name="UncopiedBytes">What jobs have not begun to copy. Unlike their own progress it does not lag.</param>
+public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<OpenImage> Images, IReadOnlySet<string> Nodes, IReadOnlyList<string> Exports, long UncopiedBytes)
+{
+    /// <param name="links">Of <c>x-debug-query-block-graph</c>: no other answer names the node below one that only an export uses.</param>
+    public static BlockGraph Read(JsonElement nodes, JsonElement links, JsonElement devices, JsonElement exports)
+    {
+        var byName = nodes.Items().ToLookup(node => node.Text("node-name") ?? "");
+        var names = (links.Member("nodes") ?? default).Items().Where(node => node.Text("type") == "block-driver").ToLookup(node => node.Number("id"), node => node.Text("name"));
+        var edges = (links.Member("edges") ?? default).Items()
+            .ToLookup(edge => (names[edge.Number("parent")].FirstOrDefault(), edge.Text("name")), edge => names[edge.Number("child")].FirstOrDefault());
+        string? Child(string node, string role) => edges[(node, role)].FirstOrDefault();
+        bool IsFormat(string node) => byName[node].FirstOrDefault().Text("drv") is "qcow2" or "raw";
+
+        // Bounded: a reply with a ring of links must not hold us for ever.
+        IEnumerable<string> Walk(string? node, Func<string, string?> next)
+        {
+            for (var steps = 0; node is not null && steps <= byName.Count; node = next(node), steps++)
+                yield return node;
+        }
+
+        OpenImage Image(string node) => ReadImage(byName[node].FirstOrDefault(), byName[Walk(node, above => Child(above, "file")).Last()].FirstOrDefault());
+
+        OpenChain Chain(string root) => new(root,
+        [
+            .. Walk(root, node => Child(node, "backing") ?? (IsFormat(node) ? null : Child(node, "file")))
+                .Where(node => IsFormat(node) || (Child(node, "backing") ?? Child(node, "file")) is null).Select(Image),
+        ]);
+
+        var roots = devices.Items().Select(device => device.Member("inserted")?.Text("node-name")).Concat(exports.Items().Select(export => export.Text("node-name")));
+        return new(
+            [.. roots.OfType<string>().Distinct().Select(Chain).Where(chain => chain.Images.Count > 0)], [.. byName.Select(node => node.Key).Where(IsFormat).Select(Image)],
+            byName.Select(node => node.Key).ToHashSet(), [.. exports.Items().Select(export => export.Text("id") ?? "")],
+            nodes.Items().SelectMany(node => (node.Member("dirty-bitmaps") ?? default).Items()).Where(bitmap => bitmap.Text("name") is null).Sum(bitmap => bitmap.Number("count") ?? 0));
+    }
+
+    private static OpenImage ReadImage(JsonElement node, JsonElement bottom)
+    {
+        var file = new NodeDescription(bottom.Text("node-name") ?? "", bottom.Text("drv") ?? "", bottom.Text("file") ?? "", false, null);
+        return new(
+            node.Text("node-name") ?? "", file.NodeName, file.NbdSocketPath ?? file.DevicePath ?? file.FilePath ?? "", node.Text("drv") == "qcow2" ? "qcow2" : "raw",
+            node.Member("image")?.Number("virtual-size") ?? 0, node.Flag("ro"), node.Member("image")?.Member("format-specific")?.Member("data")?.Text("compat") == "1.1",
+            [
+                .. (node.Member("dirty-bitmaps") ?? default).Items().Where(bitmap => bitmap.Text("name") is not null).Select(bitmap => new DirtyBitmap(
+                    bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"), bitmap.Flag("recording") && !bitmap.Flag("inconsistent"))),
+            ]);
+    }
+}

@@ -1,0 +1,82 @@
+using System.Text.Json;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Monitor.Orders;
+
+/// <param name="Status">running, paused, ready, standby, pending, concluded…</param>
+/// <param name="IoStatus">ok, nospace or failed.</param>
+public sealed record BlockJob(string Id, string Type, string Status, string IoStatus, long DoneBytes, long TotalBytes, string? Error, bool IsBusy);
+
+/// <summary>Commands to one QEMU, over the connection of its watch. None is cancelled: its outcome would be unknown.</summary>
+/// <exception cref="QmpCommandException">QEMU refused.</exception>
+/// <exception cref="QmpSessionException">The session is over or slow; the command may have taken effect.</exception>
+public sealed class GuestOrders(QmpSession session)
+{
+    private static readonly JsonSerializerOptions Names = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.KebabCaseLower,
+        DefaultIgnoreCondition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingNull,
+    };
+
+    /// <param name="arguments">Its members, as QMP spells them: <c>NodeName</c> becomes <c>node-name</c>.</param>
+    public async Task<JsonElement> RunAsync(string command, object? arguments = null) => await session.ExecuteAsync(command, arguments is null ? null : json =>
+    {
+        foreach (var member in JsonSerializer.SerializeToElement(arguments, Names).EnumerateObject())
+            member.WriteTo(json);
+    }, CancellationToken.None);
+
+    /// <summary>For what may be done already, or whose effect the caller looks for anyway.</summary>
+    /// <returns>False: QEMU refused.</returns>
+    public async Task<bool> TryAsync(string command, object? arguments = null)
+    {
+        try
+        {
+            await RunAsync(command, arguments);
+            return true;
+        }
+        catch (QmpCommandException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>All of them at one moment, or none.</summary>
+    public Task TransactAsync(IEnumerable<QmpAction> actions) => RunAsync("transaction", new { Actions = actions });
+
+    /// <returns>running, paused, io-error, inmigrate, postmigrate…</returns>
+    public async Task<string> RunStatusAsync() => (await RunAsync("query-status")).Text("status") ?? "unknown";
+
+    /// <summary>Of the last migration, to or from this QEMU.</summary>
+    public async Task<(string Status, double Progress, string? Error)> MigrationAsync()
+    {
+        var told = await RunAsync("query-migrate");
+        var (left, all) = (told.Member("ram")?.Number("remaining") ?? 0, told.Member("ram")?.Number("total") ?? 0);
+        return (told.Text("status") ?? "none", all > 0 ? 1 - (double)left / all : 0, told.Text("error-desc"));
+    }
+
+    public async Task<IReadOnlyList<BlockJob>> JobsAsync() =>
+    [
+        .. (await RunAsync("query-block-jobs")).Items().Select(job => new BlockJob(
+            job.Text("device") ?? "", job.Text("type") ?? "", job.Text("status") ?? "", job.Text("io-status") ?? "ok", job.Number("offset") ?? 0, job.Number("len") ?? 0, job.Text("error"), job.Flag("busy"))),
+    ];
+
+    /// <returns>Null while a stream job is there: see <see cref="Guests.BlockLook"/> for what that does to QEMU.</returns>
+    public async Task<BlockGraph?> GraphAsync() => (await JobsAsync()).Any(job => job.Type == "stream") ? null : BlockGraph.Read(
+        await RunAsync("query-named-block-nodes", new { Flat = true }), await RunAsync("x-debug-query-block-graph"),
+        await RunAsync("query-block"), await RunAsync("query-block-exports"));
+
+    /// <summary>Writes what QEMU has cached of an image. QMP has no command for it.</summary>
+    /// <remarks>"flush" says nothing when it fails. "reopen" flushes, too, changes nothing, and says so (QEMU 7.2).</remarks>
+    public async Task FlushAsync(string node)
+    {
+        foreach (var verb in (string[])["flush", "reopen"])
+        {
+            var said = JsonText.Of(await RunAsync("human-monitor-command", new { CommandLine = $"qemu-io {node} {verb}" }))?.Trim() ?? "";
+            if (verb == "flush" ? said.Length > 0 : said.Contains("flush", StringComparison.OrdinalIgnoreCase))
+                throw new QmpCommandException("flush", "GenericError", said);
+        }
+    }
+}
+
+/// <summary>One part of a transaction.</summary>
+public sealed record QmpAction(string Type, object Data);
