@@ -8,6 +8,7 @@ using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Grants;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.CommonPool.Recovery;
 using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.CommonPool.UserLeases;
@@ -37,6 +38,7 @@ sealed class BlockStoragePool : ILeadingPool
     readonly VolumeGroupWork work;
     readonly ImageChanges images;
     readonly ImageExport export;
+    readonly LiveOperations live;
     readonly DeviceAddition devices;
     readonly RequestDeduplicator requests;
     readonly OperationRecovery recovery;
@@ -59,6 +61,7 @@ sealed class BlockStoragePool : ILeadingPool
         extension = new VolumeExtension(term, maps, () => membership.Generation, imager, WriterOfAsync);
         images = new ImageChanges(work, imager, GrowthPolicy.Default);
         export = new ImageExport(work, imager, GrowthPolicy.Default);
+        live = new LiveOperations(work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
         recovery = new OperationRecovery(
             term.Journal, term.Fence,
             [
@@ -75,6 +78,9 @@ sealed class BlockStoragePool : ILeadingPool
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
             .On<DeleteVolumeRequest, DeleteVolumeReply>(DeleteAsync)
             .On<VolumeChange, VolumeReply>(ChangeAsync)
+            .On(async (VolumeChange.Freeze asked) => Describe(await live.TakeSnapshotAsync(asked)))
+            .On(async (VolumeChange.Revert asked) => Describe(await live.RevertAsync(asked)))
+            .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
             .On((SpaceRequest asked) => SpaceSetting.SetAsync(term, asked))
             .On((GarbageRequest asked) => asked.Collect ? garbage.CollectAsync() : garbage.FindAsync())
@@ -96,10 +102,14 @@ sealed class BlockStoragePool : ILeadingPool
     public IEnumerable<Type> Answered => handlers.Answered;
 
     /// <summary>C8: what former SPMs left open, for as long as the term lasts.</summary>
-    public Task RecoverAsync(CancellationToken stop) => recovery.RunAsync(stop);
+    public Task RecoverAsync(CancellationToken stop) => Task.WhenAll(recovery.RunAsync(stop), live.RecoverAsync(stop));
 
     /// <summary>What can be ended at once; one may wait for the end of another.</summary>
-    public Task RecoverOnceAsync() => recovery.RunOnceAsync();
+    public async Task RecoverOnceAsync()
+    {
+        await recovery.RunOnceAsync();
+        await live.RecoverOnceAsync();
+    }
 
     public int VolumeCount => term.Volumes.Group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name));
 
@@ -193,7 +203,7 @@ sealed class BlockStoragePool : ILeadingPool
     async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id, bool wipe, bool discard = false, IProgress<double>? progress = null)
     {
         var volume = term.Volumes.Find(reference);
-        using var locked = work.LockLeaving(volume);
+        using var locked = work.LockLeaving(LiveMarks.Unmarked(volume, "is not deleted"));
         if (work.IsMerging(volume))
         {
             // Half of it may be in its parent: without it nobody could read that one any more.

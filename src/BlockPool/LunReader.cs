@@ -4,6 +4,7 @@ using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Grants;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.CommonPool.UserLeases;
 using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Store;
@@ -31,6 +32,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
         .On(async (ListVolumesRequest _) => await DescribeAsync(await view()))
         .On(async (GetVolumeRequest asked) => await DescribeAsync(await view(), asked.Volume))
+        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await view(), asked.Volume))
         .On(async (CheckVolumeRequest asked) => await CheckAsync(await view(), asked.Volume))
         .On(async (ListGrantsRequest _) => await GrantList.ReadAsync(await pool()))
         .On(async (AuthorityRequest _) => await GrantList.ReadAuthorityAsync(await pool()))
@@ -135,6 +137,13 @@ sealed class LunReader(ILun lun) : IStoragePool
     {
         var volume = view.Find(reference);
         return view.Describe(volume, (await UsersAsync(view.Domain))(volume));
+    }
+
+    static async Task<SnapshotsReply> SnapshotsAsync(DomainView view, string reference)
+    {
+        var table = view.Domain is PoolDomain pool ? await ActivationMaps.ReadAllAsync(pool) : null;
+        return SnapshotList.Describe(view.Find(reference), view.Volumes, volume =>
+            volume.Tags.Slot is { } slot ? table?.UsersOf(slot).Where(user => user.Use == SlotUse.ReadWrite).Select(user => (int?)user.Host).FirstOrDefault() : null);
     }
 
     static GuardReply DescribeGuard(DomainView view) => DomainGuard.Describe(view.Domain, view.Group);

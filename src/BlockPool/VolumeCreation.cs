@@ -34,12 +34,14 @@ sealed class VolumeCreation(
 
     /// <param name="outside">What it is filled from, if that comes from outside the pool.</param>
     /// <param name="stop">Takes it back, as long as it is not filled.</param>
+    /// <param name="amend">As in <see cref="CommonPool.Live.CreateMarked"/>.</param>
     public async Task<VolumeInfo> CreateAsync(
-        CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default)
+        CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
+        Func<VolumeSlot, VolumeSlot>? amend = null)
     {
         RefuseUnsupported(request);
-        (var origin, request) = outside is null ? ImageOrigin.Of(request, work) : (outside, ImageOrigin.Filled(request, outside));
-        var wanted = VolumeSpec.From(request, term.Domain.Uuid, term.Volumes.Group.ExtentSizeBytes, choice);
+        (var origin, request) = outside is null ? ImageOrigin.Of(request, work, isKept: amend is not null) : (outside, ImageOrigin.Filled(request, outside));
+        var wanted = VolumeSpec.From(request, term.Domain.Uuid, term.Volumes.Group.ExtentSizeBytes, choice) with { Amend = amend };
         if (origin is ImageOrigin.On { Parent: var below })
         {
             wanted = wanted with { Parent = below.Uuid, Sequence = below.Slot!.Sequence + 1 };

@@ -45,7 +45,7 @@ sealed class VolumeExtension(
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
         return await CommitAsync(
             volume, CowSizes.RoundUp(request.SizeBytes, extent) / extent, DomainView.MaximumBytes(volume, extent),
-            request.HostId is null || request.ByPerson ? SpaceUse.Person : SpaceUse.Guest, Answer(volume, id), reached);
+            request.HostId is null || request.ByPerson || IsCopiedTo(volume) ? SpaceUse.Person : SpaceUse.Guest, Answer(volume, id), reached);
     }
 
     /// <summary>What can be said before anything is taken or written.</summary>
@@ -189,6 +189,9 @@ sealed class VolumeExtension(
             // R1: read after the last write returned.
             : throw Refusal.Unknown($"volume {volume.Name} has its new extents, but the deadline passed while its capacity was written. Try again: that is harmless.");
     }
+
+    /// <summary>A merge or a move can wait, so it leaves the reserve to guests.</summary>
+    static bool IsCopiedTo(VolumeInfo volume) => volume.Tags.PartOf is not null || volume.Mark?.Kind == LiveKind.Arrival;
 
     void EndLater(JournalRecord.Begun? operation, OperationOutcome outcome)
     {

@@ -29,6 +29,7 @@ static class VolumeDescription
         volume.Tags.Initializing ? "initializing"
         : volume.Tags.Removal != RemovalMark.None ? "removing"
         : volume.Tags.MovedFrom is not null ? "arriving"
+        : volume.Mark is not null ? "changing"
         : volume.IsUsable ? "ready"
         : "damaged";
 }

@@ -15,6 +15,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     /// <summary>Order of the snapshots of an image.</summary>
     public uint Sequence { get; init; }
 
+    /// <summary>Adds to what its slot will say.</summary>
+    public Func<VolumeSlot, VolumeSlot>? Amend { get; init; }
+
     public string Name => Uuid.ToString();
 
     /// <summary>The most its LV may become.</summary>
@@ -71,7 +74,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         : throw Refusal.Conflict($"volume {Uuid} exists already, with another size, format or parent. Choose another uuid.");
 
     /// <summary>What its slot will say.</summary>
-    public VolumeSlot Slot(Guid domain, DateTimeOffset now) => new()
+    public VolumeSlot Slot(Guid domain, DateTimeOffset now) => Amend is null ? PlainSlot(domain, now) : Amend(PlainSlot(domain, now));
+
+    VolumeSlot PlainSlot(Guid domain, DateTimeOffset now) => new()
     {
         CapacityBytes = CapacityBytes,
         CreatedUnixSeconds = now.ToUnixTimeSeconds(),

@@ -111,6 +111,9 @@ public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long Length
 [JsonDerivedType(typeof(Merge), "merge")]
 [JsonDerivedType(typeof(Collapse), "collapse")]
 [JsonDerivedType(typeof(Set), "set")]
+[JsonDerivedType(typeof(Freeze), "snapshot")]
+[JsonDerivedType(typeof(Revert), "revert")]
+[JsonDerivedType(typeof(Squash), "delete-snapshot")]
 public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 {
     public string Volume { get; init; } = "";
@@ -123,7 +126,7 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 
     /// <summary>What the volume holds goes into what is below it: that takes as long as the data do, so it is a task, and the volume is gone afterwards.</summary>
     [JsonIgnore]
-    public bool IsMerge => this is Merge or Collapse;
+    public bool IsMerge => this is Merge or Collapse or Squash;
 
     string ITaskRequest.Kind => GetType().Name.ToLowerInvariant();
 
@@ -151,6 +154,16 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 
     /// <summary>Write it and everything between into the base of its chain; the answer is the base.</summary>
     public sealed record Collapse : VolumeChange;
+
+    /// <summary>Keep what it holds as a snapshot; the answer is the volume that is the disk from now on.</summary>
+    /// <param name="With">More disks: all of them get the snapshot, or none.</param>
+    public sealed record Freeze(string Snapshot, IReadOnlyList<string>? With = null) : VolumeChange;
+
+    /// <summary>Go back to a snapshot. What was written since is lost, and newer snapshots with it.</summary>
+    public sealed record Revert(string Snapshot) : VolumeChange;
+
+    /// <summary>Delete a snapshot: the volume above it is merged into it.</summary>
+    public sealed record Squash(string Snapshot) : VolumeChange;
 
     /// <summary>What is said of it; null stays as it is.</summary>
     /// <param name="Description">The whole text, as oVirt's engine writes it; an alias is inside it as <c>{"DiskAlias":"…"}</c>.</param>

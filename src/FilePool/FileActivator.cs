@@ -26,7 +26,7 @@ sealed record ActiveFile(FileVolume File, VolumeUser Entry)
 /// So guests outlive the node, and none waits for it. An entry keeps the SPM from changing a volume between its activation and the moment at which QEMU
 /// has the file open; from then on QEMU's locks do (F2), whatever becomes of the entry and of this host.
 /// </remarks>
-sealed class FileActivator(FileDomain domain, Membership membership, VolumeUses uses)
+sealed partial class FileActivator(FileDomain domain, Membership membership, VolumeUses uses)
 {
     readonly SemaphoreSlim changing = new(1);
     ImmutableDictionary<Guid, ActiveFile> active = ImmutableDictionary<Guid, ActiveFile>.Empty;
@@ -128,6 +128,12 @@ sealed class FileActivator(FileDomain domain, Membership membership, VolumeUses 
                 .Select(other => (Top: other, Layers: ChainOrSelf(files, other.Volume))).ToList();
             if (chains.FirstOrDefault(chain => chain.Layers.Contains(volume)) is { Top: { } user })
             {
+                if (there is { ReadOnly: true, IsBelow: false })
+                {
+                    // It was activated by itself, too: from now on it is active only for the disk above it.
+                    active = active.SetItem(volume, there with { IsBelow = true });
+                    return;
+                }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user.Volume}, which is active here; deactivate that one first.");
             }
             if (!force && !there.ReadOnly && domain.Storage.IsOpen(there.File) && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))

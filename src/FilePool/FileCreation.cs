@@ -22,8 +22,10 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
 
     /// <param name="outside">What it is filled from, if that comes from outside the pool.</param>
     /// <param name="stop">Takes it back, as long as it is not seen.</param>
+    /// <param name="amend">As in <see cref="CommonPool.Live.CreateMarked"/>.</param>
     public async Task<VolumeInfo> CreateAsync(
-        CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default)
+        CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
+        Func<VolumeSlot, VolumeSlot>? amend = null)
     {
         if (request.Adopt is { } path && Guid.TryParse(request.Volume, out var known) && term.Volumes.File(known) is { HasText: true } before)
         {
@@ -33,8 +35,8 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         await using var taken = request.Adopt is null ? null : await AdoptedFile.TakeAsync(term, request);
         request = taken is null ? request : request with { VirtualSizeBytes = taken.DiskBytes };
-        (var origin, request) = outside is null ? ImageOrigin.Of(request, work) : (outside, ImageOrigin.Filled(request, outside));
-        var wanted = VolumeSpec.From(request, term.Domain.Uuid, CowSizes.CapacityGranularityBytes, choice);
+        (var origin, request) = outside is null ? ImageOrigin.Of(request, work, isKept: amend is not null) : (outside, ImageOrigin.Filled(request, outside));
+        var wanted = VolumeSpec.From(request, term.Domain.Uuid, CowSizes.CapacityGranularityBytes, choice) with { Amend = amend };
         if (origin is ImageOrigin.On { Parent: var below })
         {
             wanted = wanted with { Parent = below.Uuid, Sequence = below.Slot!.Sequence + 1 };

@@ -3,6 +3,7 @@ using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Grants;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.CommonPool.Recovery;
 using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.CommonPool.UserLeases;
@@ -25,6 +26,7 @@ sealed class FileStoragePool : ILeadingPool
     readonly FileRemoval removal;
     readonly ImageChanges images;
     readonly ImageExport export;
+    readonly LiveOperations live;
     readonly RequestDeduplicator requests;
     readonly OperationRecovery recovery;
     readonly GrantChanges grants;
@@ -41,6 +43,7 @@ sealed class FileStoragePool : ILeadingPool
         creation = new FileCreation(term, work, imager, choice, clock);
         images = new ImageChanges(work, imager, GrowthPolicy.Default);
         export = new ImageExport(work, imager, GrowthPolicy.Default);
+        live = new LiveOperations(work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
         recovery = new OperationRecovery(
             term.Journal, term.Fence,
             [new CreatedRule(term, removal, images.TidyRolesAsync), new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.Remove), new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.RemoveWiped), .. images.Rules], clock, log);
@@ -51,6 +54,9 @@ sealed class FileStoragePool : ILeadingPool
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
             .On<DeleteVolumeRequest, DeleteVolumeReply>(DeleteAsync)
             .On<VolumeChange, VolumeReply>(ChangeAsync)
+            .On(async (VolumeChange.Freeze asked) => Describe(await live.TakeSnapshotAsync(asked)))
+            .On(async (VolumeChange.Revert asked) => Describe(await live.RevertAsync(asked)))
+            .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
             .On<SpaceRequest, SpaceReply>(SetSpaceAsync)
             .On<GarbageRequest, GarbageReply>(CollectAsync)
@@ -70,9 +76,13 @@ sealed class FileStoragePool : ILeadingPool
 
     public PoolSpace Space() => FileSpaceRules.Of(term.Space, term.Settings.Space, FileSpaceRules.Promised(term.Volumes.All));
 
-    public Task RecoverAsync(CancellationToken stop) => recovery.RunAsync(stop);
+    public Task RecoverAsync(CancellationToken stop) => Task.WhenAll(recovery.RunAsync(stop), live.RecoverAsync(stop));
 
-    public Task RecoverOnceAsync() => recovery.RunOnceAsync();
+    public async Task RecoverOnceAsync()
+    {
+        await recovery.RunOnceAsync();
+        await live.RecoverOnceAsync();
+    }
 
     public Task SetAuthorityAsync(byte[] certificate, string? replaces) => grants.SetAuthorityAsync(certificate, replaces);
 
@@ -141,7 +151,7 @@ sealed class FileStoragePool : ILeadingPool
         asked.Request, OperationKind.Remove, async id =>
         {
             var volume = term.Volumes.Find(asked.Volume);
-            using var locked = work.LockLeaving(volume);
+            using var locked = work.LockLeaving(LiveMarks.Unmarked(volume, "is not deleted"));
             if (work.IsMerging(volume))
             {
                 throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and is deleted with that. 'spm journal show' shows what the merge waits for.");

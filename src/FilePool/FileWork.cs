@@ -104,6 +104,12 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         }
     }
 
+    public override async Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume) =>
+    [
+        .. (await uses.AllAsync()).Where(user => user.Volume == volume.Uuid && user.Use != VolumeUse.Work).Select(user => user.HostId)
+            .Where(host => membership.Keeper?.Hosts.Find(host)?.State is null or HostState.Live or HostState.Unknown or HostState.Unreadable),
+    ];
+
     public override ImageLayer Layer(VolumeInfo volume)
     {
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid text.");

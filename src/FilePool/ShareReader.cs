@@ -1,6 +1,7 @@
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Grants;
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.CommonPool.UserLeases;
 using OvirtSpm.Contracts;
 
@@ -29,6 +30,7 @@ sealed class ShareReader(IShare share) : IStoragePool
             var (view, users) = await LookAsync(await storage(), pool);
             return view.Find(asked.Volume) is var volume ? view.Describe(volume, users(volume)) : null!;
         })
+        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await storage(), asked.Volume))
         .On(async (CheckVolumeRequest asked) => await CheckAsync(await storage(), asked.Volume))
         .On(async (ListGrantsRequest _) => await GrantList.ReadAsync(await pool()))
         .On(async (AuthorityRequest _) => await GrantList.ReadAuthorityAsync(await pool()))
@@ -37,6 +39,13 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (GarbageRequest _) => new GarbageReply([.. (await FileGarbage.FindAsync((await pool()).Storage)).Select(found => found.Describe())]))
         .On(Task<GuardReply> (GuardRequest _) => throw Unsupported.Guard)
         .On(Task<AddDeviceReply> (AddDeviceRequest _) => throw Unsupported.Device);
+
+    static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
+    {
+        var (volumes, users) = (await storage.VolumesAsync(), await new VolumeUses(storage.Share).AllAsync());
+        return SnapshotList.Describe(
+            volumes.Find(reference), volumes.All, volume => users.FirstOrDefault(user => user.Volume == volume.Uuid && user.Use is VolumeUse.Write or VolumeUse.Exclusive)?.HostId);
+    }
 
     static async Task<CheckReport> CheckAsync(FileStorage storage, string reference)
     {

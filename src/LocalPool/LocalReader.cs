@@ -7,6 +7,9 @@ namespace OvirtSpm.LocalPool;
 /// <summary>Answers what only reads, whoever owns the store.</summary>
 static class LocalReader
 {
+    public const string NoChains =
+        "on a host's own disk a snapshot is a volume of its own. 'spm volume create --parent DISK' takes one, and 'spm volume export' makes a backup, also while the guest runs.";
+
     public static RequestHandlers HandlersOf(ILocalStore store, string host, ITemplateSources templates) => new RequestHandlers { Otherwise = request => Refuse(request, store) }
         .On(async (ListVolumesRequest _) =>
             (IReadOnlyList<VolumeReply>)[.. (await store.ListAsync()).Select(volume => LocalDescription.Describe(volume, store.Uuid, host, templates.Shown))])
@@ -39,6 +42,7 @@ static class LocalReader
     {
         AddDeviceRequest => store.Kind == "btrfs"
             ? $"a btrfs file system takes devices itself: 'btrfs device add DEVICE {store.Place}'." : $"a volume group takes devices itself: 'vgextend {store.Place[3..]} DEVICE'.",
+        ListSnapshotsRequest => NoChains,
         JournalRequest => "a domain on a host's own disk has no journal: each change is one step, which happened or did not.",
         GuardRequest => Alone("there is nothing to guard from other hosts"),
         ListLeasesRequest or CreateLeaseRequest or ShowLeasesRequest or RebuildLeasesRequest => Alone("it has no leases"),

@@ -197,6 +197,8 @@ sealed class LocalStoragePool : IWorkingPool
                 return Describe(await SetAsync(volume, to));
             case VolumeChange.Share:
                 return Describe(await creation.ShareAsync(volume));
+            case VolumeChange.Freeze or VolumeChange.Revert or VolumeChange.Squash:
+                throw Refusal.Unsupported(LocalReader.NoChains);
             default:
                 throw Refusal.Unsupported($"volumes of a host's own disks are not part of a chain, so there is nothing to {change.GetType().Name.ToLowerInvariant()}: each takes only what is its own, and gives it back when it is deleted.");
         }

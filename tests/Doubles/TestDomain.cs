@@ -7,6 +7,7 @@ using OvirtSpm.BlockPool.Terms;
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.CommonPool.Recovery;
 using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.Contracts;
@@ -111,6 +112,7 @@ sealed class TestTerm
         Images = new ImageChanges(Work, imager, GrowthPolicy.Default);
         Recovery = new OperationRecovery(
             term.Journal, term.Fence, [new CreateRule(term, Removal, Images.TidyRolesAsync), new RemoveRule(term, Removal), new RemoveRule(term, Removal, OperationKind.RemoveWiped), new ExtendRawRule(term, maps, Extension), .. Images.Rules], TimeProvider.System, Notes);
+        Live = new LiveOperations(Work, (request, amend) => Creation.CreateAsync(request, amend: amend), imager, domain, new TestChoice(99 + term.Fence.Epoch), TimeProvider.System, Notes);
         Desk = new RequestDeduplicator(term.Journal);
         Writing = term.Worker.RunAsync();
     }
@@ -148,6 +150,8 @@ sealed class TestTerm
     public VolumeCreation Creation { get; }
     public VolumeExtension Extension { get; }
     public OperationRecovery Recovery { get; }
+    public LiveOperations Live { get; }
+
     public VolumeGroupSource Leaving => new(Term, Work, Removal);
     public VolumeGroupTarget Arriving => new(Term, Work, Removal, Creation);
     public RequestDeduplicator Desk { get; }

@@ -59,6 +59,9 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
         }
     }
 
+    public override async Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume) =>
+        volume.Tags.Slot is { } slot ? [.. (await maps.ReadAllAsync()).UsersOf(slot).Select(user => user.Host)] : [];
+
     public override ImageLayer Layer(VolumeInfo volume)
     {
         var group = term.Volumes.Group;

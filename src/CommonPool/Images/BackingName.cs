@@ -9,6 +9,7 @@ namespace OvirtSpm.CommonPool.Images;
 /// before it (VDSM, storage/volume.py, getBackingVolumePath). A live commit or stream job writes what its QEMU has open, as QEMU 7.2 does it:
 /// <code>
 /// nbd+unix:///VOLUME?socket=…      /dev/DOMAIN/VOLUME      /dev/mapper/DOMAIN-VOLUME-spm, with its hyphens doubled
+/// /…/DOMAIN/images/IMAGE/VOLUME
 /// json:{"driver": "qcow2", "file": {"driver": "nbd", "export": VOLUME, "server.type": "unix", "server.path": …}, "backing": {…}}
 /// </code></remarks>
 static partial class BackingName
@@ -17,7 +18,7 @@ static partial class BackingName
 
     public static bool IsVolume(string name) => name.StartsWith("json:", StringComparison.Ordinal)
         ? IsVolumeNode(name)
-        : Relative().IsMatch(name) || Socket().IsMatch(name) || Device().IsMatch(name);
+        : Relative().IsMatch(name) || Socket().IsMatch(name) || Device().IsMatch(name) || InDomain().IsMatch(name);
 
     static bool IsVolumeNode(string name)
     {
@@ -53,4 +54,7 @@ static partial class BackingName
 
     [GeneratedRegex($@"\A/dev/(?:mapper/)?{Uuid}[-/]{Uuid}(?:-spm)?\z")]
     private static partial Regex Device();
+
+    [GeneratedRegex($@"\A/(?:[^\n]*/)?{Uuid}/images/{Uuid}/{Uuid}\z")]
+    private static partial Regex InDomain();
 }

@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Volume;
 
@@ -39,7 +40,7 @@ static class GuestDisk
         }
         return ImageChain.Of(volume, find) switch
         {
-            ImageChain.Whole whole => whole.Volumes,
+            ImageChain.Whole whole => [.. whole.Volumes.Select(layer => LiveMarks.Unmarked(layer, "cannot be used"))],
             ImageChain.Broken broken => throw Refusal.Conflict($"volume {volume.Name} cannot be used: {broken.Text}."),
             _ => throw new InvalidOperationException("a closed set of chains"),
         };

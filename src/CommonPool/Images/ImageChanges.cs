@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.CommonPool.Recovery;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Journal;
@@ -15,7 +16,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
     /// <summary>The kind of those that the journal knows; null for what is one write.</summary>
     public static OperationKind? KindOf(VolumeChange change) => change switch
     {
-        VolumeChange.Merge or VolumeChange.Collapse => OperationKind.Merge,
+        VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Squash => OperationKind.Merge,
         VolumeChange.Resize => OperationKind.Resize,
         _ => null,
     };
@@ -31,6 +32,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             VolumeChange.Share => new ImageLabels(work).ShareAsync(volume, change.ExpectedGeneration),
             VolumeChange.Describe to => new ImageLabels(work).DescribeAsync(volume, to.Alias, change.ExpectedGeneration),
             VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, told, stop),
+            VolumeChange.Squash asked => DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, told, stop),
             VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, told, stop),
             VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported("only volumes of a host's own disks can begin anew with each activation. Here 'spm volume create --parent TEMPLATE' makes a new one."),
             VolumeChange.Set to => new ImageFacts(work).SetAsync(volume, to),
@@ -53,6 +55,19 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
                 // Somebody makes a snapshot of it right now: then it is none.
             }
         }
+    }
+
+    async Task<VolumeInfo> DeleteSnapshotAsync(VolumeInfo disk, string name, RequestId? id, IProgress<double> progress, CancellationToken stop)
+    {
+        var (upper, lower) = SnapshotList.Find(work.Chain(disk), name);
+        ImageMerge.Check(work, upper);
+        if (!lower.Slot!.IsSnapshot())
+        {
+            // So that its name goes, and not the disk's.
+            using var locked = work.Locks.Take([lower.Uuid]);
+            await work.WriteSlotAsync(lower, slot => slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds));
+        }
+        return await Merge().MergeAsync(upper, id, null, progress, stop);
     }
 
     ImageResize Resize() => new(work, imager.Content);

@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes;
 using OvirtSpm.Volumes.Volume;
@@ -23,7 +24,7 @@ sealed class ImageFacts(ImageWork work)
         using var locked = work.Locks.Take([volume.Uuid]);
         // A description changes nothing for a guest; what makes a volume unusable, or usable, waits until nobody uses it.
         await using var hold = legality is null && !change.NextGeneration ? null : await work.HoldAsync([volume]);
-        volume = ImageWork.Expect(work.Find(volume.Name), change.ExpectedGeneration);
+        volume = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "is not changed"), change.ExpectedGeneration);
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why.");
         if (!volume.Tags.IsUsable)
         {

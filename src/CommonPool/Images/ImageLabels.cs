@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Volume;
 
@@ -44,7 +45,7 @@ sealed class ImageLabels(ImageWork work)
     {
         VolumeSpec.RefuseBadAlias(alias, volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
         using var locked = work.Locks.Take([volume.Uuid]);
-        ImageWork.Expect(work.Find(volume.Name), generation);
+        ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "is not renamed"), generation);
         volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(slot with { Description = DiskAlias.Describe(alias) }, generation));
         work.Fenced(volume.Name);
         return volume;

@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Journal;
 using OvirtSpm.Volumes.Sizes;
@@ -23,14 +24,14 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
 {
     public async Task<VolumeInfo> MergeAsync(VolumeInfo top, RequestId? id, int? generation, IProgress<double> progress, CancellationToken stop)
     {
-        var (below, child) = Check(top);
+        var (below, child) = Check(work, top);
         using var locked = Lock(top, below, child);
         JournalRecord.Begun? operation = null;
         try
         {
             await using (await work.HoldAsync(All(top, below, child)))
             {
-                var (belowNow, childNow) = Check(ImageWork.Expect(work.Find(top.Name), generation));
+                var (belowNow, childNow) = Check(work, ImageWork.Expect(work.Find(top.Name), generation));
                 if ((belowNow.Uuid, childNow?.Uuid) != (below.Uuid, child?.Uuid))
                 {
                     throw Refusal.Conflict($"the chain of volume {top.Name} changed meanwhile; check it and try again.");
@@ -91,7 +92,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         }
         if (below.Slot!.Legality != VolumeLegality.Legal)
         {
-            await work.WriteSlotAsync(below, slot => (slot with
+            await work.WriteSlotAsync(below, slot => (slot.MergedWith(top.Slot!) with
             {
                 Legality = VolumeLegality.Legal,
                 Role = child is null ? VolumeRole.Leaf : VolumeRole.Internal,
@@ -198,7 +199,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
 
     static VolumeInfo[] All(VolumeInfo top, VolumeInfo below, VolumeInfo? child) => child is null ? [top, below] : [top, below, child];
 
-    (VolumeInfo Below, VolumeInfo? Child) Check(VolumeInfo top)
+    public static (VolumeInfo Below, VolumeInfo? Child) Check(ImageWork work, VolumeInfo top)
     {
         ImageWork.Alone(ImageWork.Usable(top, "is not merged"), "is not merged");
         if (top.Parent == Guid.Empty)
@@ -214,7 +215,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         {
             throw Refusal.Conflict($"volume {top.Name} is not merged: it is the parent of {children.Count} volumes. Merge or delete all but one of them first.");
         }
-        var below = work.Chain(top)[1];
+        var below = LiveMarks.Unmarked(work.Chain(top)[1], "takes no merge");
         if (below.Slot is not { Legality: VolumeLegality.Legal } slot)
         {
             throw Refusal.Conflict($"volume {top.Name} is not merged: its parent {below.Name} cannot be used: {string.Join("; ", below.Problems.Select(p => p.Text))}.");
@@ -233,7 +234,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         }
         // The longest that steps 2 to 6 write.
         ImageWork.RefuseOverfull(top, "is not merged", now => now with { Legality = VolumeLegality.Illegal });
-        ImageWork.RefuseOverfull(below, "takes no merge", now => (now with { Legality = VolumeLegality.Illegal, CapacityBytes = top.Slot.CapacityBytes, Role = VolumeRole.Internal }).WithNextGeneration());
+        ImageWork.RefuseOverfull(below, "takes no merge", now => (now.MergedWith(top.Slot) with { Legality = VolumeLegality.Illegal, CapacityBytes = top.Slot.CapacityBytes, Role = VolumeRole.Internal }).WithNextGeneration());
         return (below, children.FirstOrDefault());
     }
 

@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Sizes;
 using OvirtSpm.Volumes.Volume;
@@ -14,7 +15,8 @@ abstract record ImageOrigin
     public sealed record Nothing : ImageOrigin;
 
     /// <summary>Reads as its parent until it is written: a snapshot, or a disk made from a template.</summary>
-    public sealed record On(VolumeInfo Parent) : ImageOrigin;
+    /// <param name="IsKept">The caller sees to it that the parent stays; a guest may still write it.</param>
+    public sealed record On(VolumeInfo Parent, bool IsKept = false) : ImageOrigin;
 
     /// <summary>A copy of what a chain reads as.</summary>
     public sealed record CopyOf(IReadOnlyList<VolumeInfo> Chain) : ImageOrigin;
@@ -30,7 +32,7 @@ abstract record ImageOrigin
 
     /// <summary>Finds what the request names and fills in what it leaves to it.</summary>
     /// <returns>The request with its size and image given.</returns>
-    public static (ImageOrigin Origin, CreateVolumeRequest Request) Of(CreateVolumeRequest request, ImageWork work)
+    public static (ImageOrigin Origin, CreateVolumeRequest Request) Of(CreateVolumeRequest request, ImageWork work, bool isKept = false)
     {
         if (request is { Parent: not null, Source: not null })
         {
@@ -49,7 +51,7 @@ abstract record ImageOrigin
                 throw Refusal.Invalid($"a snapshot belongs to the image of its parent, {image}; only a volume made from a template gets its own image.");
             }
             var size = Sized(request.VirtualSizeBytes, parent);
-            return (new On(parent), request with { VirtualSizeBytes = size, Image = parent.Slot.Role == VolumeRole.Shared ? request.Image : image });
+            return (new On(parent, isKept), request with { VirtualSizeBytes = size, Image = parent.Slot.Role == VolumeRole.Shared ? request.Image : image });
         }
         if (request.Source is { } source)
         {
@@ -94,6 +96,7 @@ abstract record ImageOrigin
     {
         var (locked, writable) = this switch
         {
+            On { IsKept: true } => (work.Locks.Share([]), []),
             // A volume that has children is written by nobody; one that has none yet may be active for writing at this moment.
             On { Parent: var parent } when parent.Slot!.Role == VolumeRole.Shared => (work.Locks.Share([parent.Uuid]), []),
             On { Parent: var parent } => (work.Locks.Take([parent.Uuid]), work.ChildrenOf(parent).Count == 0 ? [parent] : Array.Empty<VolumeInfo>()),
@@ -125,6 +128,11 @@ abstract record ImageOrigin
         foreach (var (layer, below) in chain.Zip(chain.Skip(1).Select(lower => (Guid?)lower.Uuid).Append(null)))
         {
             var now = ImageWork.Usable(work.Find(layer.Name), "cannot be used as a parent or copied");
+            if (layer == chain[0])
+            {
+                // G1: a parent below a running operation is not at rest.
+                work.ChildrenOf(now).Where(child => child.Mark?.Kind is LiveKind.Overlay or LiveKind.Commit).ToList().ForEach(child => LiveMarks.Unmarked(child, $"is above {now.Name}"));
+            }
             if (below is not null && now.Parent != below)
             {
                 throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed meanwhile; try again.");

@@ -1,4 +1,5 @@
 using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes;
 using OvirtSpm.Volumes.Journal;
@@ -31,6 +32,9 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <summary>R10, R13: while it lasts no host begins to use any of them, nobody reads half of a change, and a successor gives none of their space away.</summary>
     /// <exception cref="Refusal">A host uses one of them.</exception>
     public abstract Task<IAsyncDisposable> HoldAsync(IReadOnlyList<VolumeInfo> volumes);
+
+    /// <summary>Ids of the hosts that have it active, or may have. Only reads: <see cref="HoldAsync"/> decides.</summary>
+    public abstract Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume);
 
     public abstract ImageLayer Layer(VolumeInfo volume);
 
@@ -102,7 +106,7 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <summary>Whoever named a generation is not done twice.</summary>
     public static VolumeSlot Raise(VolumeSlot slot, int? expected) => expected is null ? slot : slot.WithNextGeneration();
 
-    public static VolumeInfo Usable(VolumeInfo volume, string what) => volume.IsUsable
+    public static VolumeInfo Usable(VolumeInfo volume, string what) => LiveMarks.Unmarked(volume, what).IsUsable
         ? volume
         : throw Refusal.Conflict($"volume {volume.Name} {what}: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
 

@@ -1,0 +1,35 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Volumes.Volume;
+
+namespace OvirtSpm.CommonPool.Live;
+
+/// <summary>G1: what follows from a mark, for the SPM and for hosts alike.</summary>
+static class LiveMarks
+{
+    /// <summary>Reason of the refusal of a marked volume.</summary>
+    public const string Busy = "OPERATION_OPEN";
+
+    /// <exception cref="Refusal">It has a mark.</exception>
+    public static VolumeInfo Unmarked(VolumeInfo volume, string what) => volume.Mark is not { } mark ? volume
+        : throw new Refusal(RefusalCode.Conflict, $"volume {volume.Name} {what}: {Describe(mark)}.") { Reason = Busy };
+
+    public static string Describe(LiveMark mark) => mark switch
+    {
+        { Kind: LiveKind.Unknown } => "a later version of this program works on it",
+        { Host: 0 } => "a snapshot of its disk is being taken or reverted to. The SPM ends that by itself",
+        _ => $"it is part of task {mark.Task} of host id {mark.Host}, which has not ended. 'spm task show {mark.Task}' says what it waits for. If that host is dead, 'spm host confirm-dead' lets the SPM end it",
+    };
+
+    /// <summary>The volumes that a guest may write for as long as the operation is open, the uppermost first.</summary>
+    public static IReadOnlyList<VolumeInfo> Involved(VolumeInfo marked, IReadOnlyList<VolumeInfo> all)
+    {
+        var parent = all.Where(other => marked.Parent != Guid.Empty && other.Uuid == marked.Parent);
+        return marked.Mark?.Kind switch
+        {
+            LiveKind.Overlay => [marked, .. parent],
+            // Once the child names the parent, the disk can be activated again and is none of the operation's business.
+            LiveKind.Commit when ImageChain.ChildrenOf(marked.Parent, all).Length == 1 => [.. ImageChain.ChildrenOf(marked.Uuid, all), marked, .. parent],
+            _ => [marked],
+        };
+    }
+}

@@ -1,0 +1,93 @@
+using OvirtSpm.CommonPool.Images;
+using OvirtSpm.Contracts;
+using OvirtSpm.Volumes.SpmVolume;
+using OvirtSpm.Volumes.Volume;
+
+namespace OvirtSpm.CommonPool.Live;
+
+/// <summary>The snapshots of a disk: the volumes below it, down to a template.</summary>
+static class SnapshotList
+{
+    const int LongestName = 64;
+
+    /// <param name="writerOf">Id of the host that has a volume active for writing.</param>
+    public static SnapshotsReply Describe(VolumeInfo volume, IReadOnlyList<VolumeInfo> all, Func<VolumeInfo, int?> writerOf)
+    {
+        var chain = ChainOf(volume, all);
+        var host = Above(volume, all).Prepend(volume).Select(writerOf).Append(volume.Mark?.Host).FirstOrDefault(id => id > 0);
+        return new SnapshotsReply(volume.Name, volume.Alias, host,
+        [
+            .. Pairs(chain).Where(pair => pair.Upper.Mark?.Kind != LiveKind.Overlay).Select(pair => new SnapshotReply(
+                SnapshotLabel.NameOf(pair.Lower), pair.Lower.Name, Time(pair.Lower.Slot?.TakenAt() ?? pair.Upper.Slot?.CreatedUnixSeconds ?? 0),
+                pair.Lower.Slot?.CapacityBytes ?? 0, pair.Lower.AllocatedBytes,
+                pair.Upper.Mark?.Kind is LiveKind.Commit or LiveKind.Pull ? "merging" : pair.Lower.Tags.PartOf is not null ? "half merged" : "ready")),
+        ]);
+    }
+
+    /// <summary>A volume and everything below it.</summary>
+    public static IReadOnlyList<VolumeInfo> ChainOf(VolumeInfo volume, IReadOnlyList<VolumeInfo> all) =>
+        ImageChain.Of(volume, uuid => all.FirstOrDefault(other => other.Uuid == uuid)) switch
+        {
+            ImageChain.Whole whole => whole.Volumes,
+            var broken => throw Refusal.Conflict($"volume {volume.Name}: {((ImageChain.Broken)broken).Text}."),
+        };
+
+    /// <summary>All that are read through it, the lowest first. Its own chain is whole, so there is no ring.</summary>
+    public static IEnumerable<VolumeInfo> Above(VolumeInfo volume, IReadOnlyList<VolumeInfo> all) => volume.Slot?.Role == VolumeRole.Shared ? []
+        : ImageChain.ChildrenOf(volume.Uuid, all).SelectMany(child => Above(child, all).Prepend(child));
+
+    /// <param name="name">Or the snapshot's alias, or its uuid.</param>
+    /// <returns>The snapshot, and the volume above it.</returns>
+    public static (VolumeInfo Upper, VolumeInfo Lower) Find(IReadOnlyList<VolumeInfo> chain, string? name)
+    {
+        var (wanted, disk) = (name?.Trim(), chain[0].Alias ?? chain[0].Name);
+        return Pairs(chain).Where(pair => wanted is not null && (SnapshotLabel.NameOf(pair.Lower) == wanted || pair.Lower.Alias == wanted || pair.Lower.Name.Equals(wanted, StringComparison.OrdinalIgnoreCase))).ToList() switch
+        {
+            [var only] => only,
+            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list' shows those that it has."),
+            _ => throw Refusal.Invalid($"several snapshots of disk '{disk}' are called '{wanted}'. Give the uuid of one, as 'spm snapshot list' shows it."),
+        };
+    }
+
+    /// <param name="what">What gets the name.</param>
+    public static string Checked(string? name, string what) =>
+        name?.Trim() is { Length: > 0 and <= LongestName } plain && plain is not ("." or "..") && !plain.Any(c => c is '/' or '@' || char.IsControl(c)) ? plain
+        : throw Refusal.Invalid($"the name of a {what} is one line of 1 to {LongestName} characters, without '/' and '@', and not only dots. Choose another one.");
+
+    /// <exception cref="Refusal">This disk gets no snapshot of that name.</exception>
+    public static void CheckNew(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string name)
+    {
+        const string What = "gets no snapshot";
+        var chain = ChainOf(Top(disk, all, What), all);
+        if (Pairs(chain).Any(pair => SnapshotLabel.NameOf(pair.Lower) == name))
+        {
+            throw Refusal.Conflict($"disk '{disk.Alias ?? disk.Name}' has a snapshot '{name}' already. Choose another name, or delete that one.");
+        }
+        if (chain.Count >= ImageChain.LongestChain)
+        {
+            throw Refusal.Conflict($"volume {disk.Name} {What}: its chain has {chain.Count} volumes, the most that is possible. Delete some snapshots.");
+        }
+        // The longest that it will say: as a snapshot that is being merged.
+        ImageWork.RefuseOverfull(disk, What, slot => new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, disk.Name).On(
+            slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }).Longest);
+    }
+
+    /// <summary>Of a volume that a guest could write.</summary>
+    public static VolumeInfo Top(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string what)
+    {
+        foreach (var layer in ChainOf(ImageWork.Usable(disk, what), all).Skip(1))
+        {
+            ImageWork.Usable(layer, $"is below {disk.Name}, which {what}");
+        }
+        return disk.Slot!.Role == VolumeRole.Shared
+            ? throw Refusal.Conflict($"volume {disk.Name} {what}: it is a template and never changes. 'spm volume create --parent {disk.Name}' makes a disk from it.")
+            : ImageChain.ChildrenOf(disk.Uuid, all) is [var child, ..]
+            ? throw Refusal.Conflict($"volume {disk.Name} {what}: it is the parent of {child.Name} and does not change. Name the disk that a guest writes.")
+            : disk;
+    }
+
+    static IEnumerable<(VolumeInfo Upper, VolumeInfo Lower)> Pairs(IReadOnlyList<VolumeInfo> chain) =>
+        chain.Zip(chain.Skip(1).TakeWhile(layer => layer.Slot?.Role != VolumeRole.Shared));
+
+    static DateTimeOffset Time(long unixSeconds) => DateTimeOffset.FromUnixTimeSeconds(Math.Min(unixSeconds, DateTimeOffset.MaxValue.ToUnixTimeSeconds()));
+}
