@@ -2,6 +2,7 @@ using OvirtSpm.Activation.Disks;
 using OvirtSpm.BlockDomain;
 using OvirtSpm.BlockPool;
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Volume;
 
@@ -26,7 +27,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     public Func<Guid, IReadOnlyList<string>> GuestsWith { get; init; } = _ => [];
 
     /// <param name="exclusive">Of the volume itself: what is below it is only read, and several disks may share it.</param>
-    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
+    /// <param name="incoming">G4: read-only until its guest has come from another host.</param>
+    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false, bool incoming = false)
     {
         await changing.WaitAsync();
         try
@@ -53,17 +55,22 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                     await activator.ActivateAsync(layer.Name, readOnly: true);
                 }
                 var isNew = activator.Find(chain[0].Uuid) is null;
-                var active = await activator.ActivateAsync(chain[0].Name, readOnly, exclusive);
-                if (chain.Count > 1 && !Chain(await LunReader.SettledViewAsync(domain, clock), chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
+                var active = await activator.ActivateAsync(chain[0].Name, readOnly, exclusive, onSocket: incoming);
+                if (isNew)
                 {
-                    if (isNew)
-                    {
-                        await activator.DeactivateAsync(active.Volume, active.Slot);
-                    }
+                    added.Insert(0, active.Volume);
+                }
+                // G1: a mark may have come since, too.
+                if (!Chain(await LunReader.SettledViewAsync(domain, clock), chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
+                {
                     throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed while it was being activated; try again.");
                 }
+                if (incoming)
+                {
+                    activator.StandBy(active);
+                }
                 below.Remove(active.Volume);
-                return Describe(active, chain);
+                return Describe(active, chain, incoming);
             }
             catch
             {
@@ -88,6 +95,11 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             var chains = ActiveChains(view);
             if (chains.FirstOrDefault(chain => chain[0].Uuid != volume && chain.Any(layer => layer.Uuid == volume)) is { } user)
             {
+                if (activator.Find(volume) is { ReadOnly: true } && below.Add(volume))
+                {
+                    // It was activated by itself, too: from now on it is active only for the disk above it.
+                    return;
+                }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
             }
             if (!force && activator.Find(volume) is { Export.IsClosed: false } there && await there.Served.UsersAsync(Patience) is { Count: > 0 } programs)
@@ -99,6 +111,53 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             {
                 var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
                 await ReleaseAsync([.. own.Skip(1).Select(layer => layer.Uuid).Where(layer => !needed.Contains(layer) && below.Contains(layer))], force);
+            }
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>Those that are active by themselves, and not only below another one.</summary>
+    public async Task<IReadOnlyList<Guid>> DisksAsync()
+    {
+        await changing.WaitAsync();
+        try
+        {
+            return [.. activator.Active.Select(active => active.Volume).Except(below)];
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>Changes the use of one volume below a running guest.</summary>
+    public async Task TurnAsync(Guid volume, LayerUse use)
+    {
+        await changing.WaitAsync();
+        try
+        {
+            await activator.TurnAsync(volume, readOnly: use == LayerUse.Below, alone: use == LayerUse.Target);
+            _ = use == LayerUse.Top ? below.Remove(volume) : below.Add(volume);
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>Deactivates one volume that a running guest has let go; what is below it stays.</summary>
+    /// <param name="formerChild">If given, it stays where it was activated by itself, or another active volume lies on it.</param>
+    public async Task CloseAsync(Guid volume, Guid? formerChild)
+    {
+        await changing.WaitAsync();
+        try
+        {
+            if (formerChild is null || below.Contains(volume) && !ActiveChains(await LunReader.ViewAsync(domain)).Exists(chain => chain[0].Parent == volume && chain[0].Uuid != formerChild))
+            {
+                await ReleaseAsync([volume]);
             }
         }
         finally
@@ -175,14 +234,15 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
 
     static IReadOnlyList<VolumeInfo> Chain(DomainView view, string reference) => GuestDisk.Chain(view.Find(reference), view.Find);
 
-    ActivateVolumeReply Describe(ActiveVolume active, IReadOnlyList<VolumeInfo> chain) => new(
+    ActivateVolumeReply Describe(ActiveVolume active, IReadOnlyList<VolumeInfo> chain, bool incoming) => new(
         active.Volume.ToString(), active.Served.SocketPath, active.ReadOnly, active.Export.AllocatedBytes, active.Export.SizeBytes, active.BlockDevice,
-        chain.Count == 1 ? [] : [.. chain.Reverse().SelectMany(Nodes)], active.IsExclusive, Disk([.. chain.Select(Layer)]));
+        chain.Count == 1 ? [] : [.. chain.Reverse().SelectMany(Nodes)], active.IsExclusive,
+        Disk([Layer(chain[0]) with { ReadOnly = active.ReadOnly && !incoming }, .. chain.Skip(1).Select(Layer)]));
 
     static DiskReply Disk(IReadOnlyList<DiskLayer> disk) =>
         new(QemuDisk.NodeOf(disk), QemuDisk.BlockDevices(disk), QemuDisk.Arguments(disk), LibvirtDisk.Xml(disk));
 
-    DiskLayer Layer(VolumeInfo volume)
+    public DiskLayer Layer(VolumeInfo volume)
     {
         var active = activator.Find(volume.Uuid)!;
         return new DiskLayer(volume.Uuid, active.Served.SocketPath, active.Export.OutlivesNode, volume.Slot!.Format == VolumeFormat.Raw, active.ReadOnly);

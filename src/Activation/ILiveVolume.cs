@@ -29,6 +29,10 @@ interface ILiveVolume
     /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
     Task<GrowOutcome> GrowAsync(SegmentTable next);
 
+    /// <summary>Changes below a guest whether it takes writes, and the most it may become. Asked again, nothing happens.</summary>
+    /// <exception cref="IOException">It is not done; ask again.</exception>
+    Task TurnAsync(bool readOnly, long maximumBytes);
+
     /// <summary>Nothing new begins, and what was begun has returned; refused for a map that somebody has open.</summary>
     /// <param name="limit">How long to wait; the outcome says honestly whether that was enough.</param>
     Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit);

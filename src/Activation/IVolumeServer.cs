@@ -16,6 +16,9 @@ interface IServedVolume : IAsyncDisposable
 {
     string SocketPath { get; }
 
+    /// <summary>Does this path lead to it?</summary>
+    bool IsAt(string path) => path == SocketPath;
+
     /// <summary>Programs that have it open, for people; none where the kernel knows them and refuses by itself.</summary>
     /// <param name="patience">How long to wait for those that are just about to end.</param>
     Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => Task.FromResult<IReadOnlyList<string>>([]);

@@ -98,7 +98,7 @@ sealed partial class VolumeActivator
                     looked &= GiveUp(slot, view, volume);
                     continue;
                 }
-                await ServeAsync(view.Group, volume, slot, mode == ActivationMode.ReadOnly, again: true);
+                await ServeAsync(view, volume, slot, mode == ActivationMode.ReadOnly, again: true);
                 waiting.Remove(slot);
                 log.Say($"serving volume {volume.Name} again");
             }

@@ -8,6 +8,8 @@ using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.Volumes.Domain;
+using OvirtSpm.Volumes.Sizes;
 using OvirtSpm.Volumes.SpmVolume;
 using OvirtSpm.Volumes.Volume;
 
@@ -45,7 +47,7 @@ sealed partial class VolumeActivator(
     /// <inheritdoc cref="AnswerCheck.ObjectionAsync"/>
     public ValueTask<Refusal?> ObjectionAsync(ExtendVolumeReply reply) => answers.ObjectionAsync(reply);
 
-    public ActiveVolume? FindBySocket(string path) => active.Values.FirstOrDefault(a => a.Served.SocketPath == path);
+    public ActiveVolume? FindBySocket(string path) => active.Values.FirstOrDefault(a => a.Served.IsAt(path));
 
     /// <summary>The node ends: sockets close, so that guests wait for it to come back; the entries on the LUN stay (R11).</summary>
     public async Task CloseAsync()
@@ -94,7 +96,8 @@ sealed partial class VolumeActivator(
     }
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
-    public async Task<ActiveVolume> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
+    /// <param name="onSocket">The kernel does not map it, whatever the node's way is.</param>
+    public async Task<ActiveVolume> ActivateAsync(string reference, bool readOnly, bool exclusive = false, bool onSocket = false)
     {
         if (readOnly && exclusive)
         {
@@ -127,7 +130,7 @@ sealed partial class VolumeActivator(
                     : throw Refusal.Conflict(
                         $"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
             }
-            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive);
+            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, onSocket);
         }
         finally
         {
@@ -145,7 +148,7 @@ sealed partial class VolumeActivator(
     ///                                 entry cleared
     /// other maps: nobody
     /// </code>Served by that text, the guest would read zeros where its data are. Behind the maps nobody else can begin to use the volume.</remarks>
-    async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive)
+    async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, bool onSocket)
     {
         if (!maps.TryHold(slot))
         {
@@ -187,7 +190,7 @@ sealed partial class VolumeActivator(
                 // R12: read again, since the storage may have kept us waiting past the deadline.
                 throw Refusal.Unavailable("this node lost its host id while it activated the volume. See 'spm status', and try again.");
             }
-            var there = await ServeAsync(view.Group, now, slot, readOnly, lease);
+            var there = await ServeAsync(view, now, slot, readOnly, lease, onSocket: onSocket);
             if (lease is not null)
             {
                 _ = WatchAsync(there, lease);
@@ -238,7 +241,7 @@ sealed partial class VolumeActivator(
         try
         {
             // What was activated since is not in that reading: only what was served before it and still is.
-            return await DropAsync([.. served.Where(there => ReferenceEquals(Find(there.Volume), there) && !own.IsOwn(there.Slot, membership.Identity.MapOwner))]);
+            return await DropAsync([.. served.Where(there => ReferenceEquals(Find(there.Volume)?.Export, there.Export) && !own.IsOwn(there.Slot, membership.Identity.MapOwner))]);
         }
         finally
         {
@@ -300,17 +303,18 @@ sealed partial class VolumeActivator(
     }
 
     /// <param name="again">A former life of this node had it active. A guest may wait at its socket.</param>
-    async Task<ActiveVolume> ServeAsync(VolumeGroup group, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false)
+    async Task<ActiveVolume> ServeAsync(DomainView view, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false, bool onSocket = false)
     {
+        var group = view.Group;
+        var mayTurn = volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
-        var maximum = DomainView.MaximumBytes(volume, group.ExtentSizeBytes);
-        // What a raw LV has beyond its disk was not zeroed yet: an extend was cut short.
-        var size = volume.Slot is { Format: VolumeFormat.Raw } ? maximum : Math.Max(maximum, volume.AllocatedBytes);
+        var size = SizeOf(volume, group);
         var socket = Path.Combine(socketDirectory, volume.Name + ".sock");
         // A map would show that rest, and the next extend would zero what a guest has written there.
         var isCutShort = table.AllocatedBytes > size;
         var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
-        if (Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
+        onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && server.IsAwaited(socket);
+        if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
         {
             if (isCutShort && !again)
             {
@@ -320,13 +324,16 @@ sealed partial class VolumeActivator(
             {
                 throw Refusal.Conflict($"volume {volume.Name} is open on this host as a device-mapper device, which cannot be exclusive. End the program that has it open, then activate the volume again.");
             }
+            table = isCutShort ? new SegmentTable(table.Locate(0, size), table.Epoch, table.Seqno) : table;
             var map = await mapped.OpenAsync(
-                group, lv, table, size, readOnly, isThin: volume.Slot is { Format: VolumeFormat.Cow }, new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table));
+                group, lv, table, size, readOnly, isThin: volume.Slot is { Format: VolumeFormat.Cow }, new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table), mayTurn);
             return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, map, map);
         }
         var options = new VolumeExportOptions(volume.Name, size)
         {
             ReadOnly = readOnly,
+            MayTurn = mayTurn,
+            AnnouncedBytes = volume.Slot is { Format: VolumeFormat.Cow } ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0,
             HoldLimit = holdLimit,
             Issue = lease is null ? null : lease.Issue,
         };
@@ -334,4 +341,8 @@ sealed partial class VolumeActivator(
         var served = server.Serve(socket, export);
         return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, export, served, lease);
     }
+
+    /// <remarks>What a raw LV has beyond its disk was not zeroed yet: an extend was cut short.</remarks>
+    static long SizeOf(VolumeInfo volume, VolumeGroup group) =>
+        Math.Max(DomainView.MaximumBytes(volume, group.ExtentSizeBytes), volume.Slot is { Format: VolumeFormat.Raw } ? 0 : volume.AllocatedBytes);
 }

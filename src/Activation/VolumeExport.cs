@@ -11,7 +11,7 @@ namespace OvirtSpm.Activation;
 /// until the volume has grown (at most <see cref="VolumeExportOptions.HoldLimit"/>). What newly allocated extents contain is
 /// whatever was there before: an image format on top must not take unwritten space for zeros after it has grown.
 /// </remarks>
-public sealed class VolumeExport : INbdExport, ILiveVolume
+public sealed partial class VolumeExport : INbdExport, ILiveVolume
 {
     // R13: no single call to the device is longer than this, so that deactivation is not held up by one request.
     const long StepBytes = 32L << 20;
@@ -47,17 +47,18 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
         this.metrics = metrics;
         this.logger = logger ?? NullLogger.Instance;
         SectorSize = sectorSize;
+        (maximumBytes, readOnly, mayTurn) = (options.MaximumBytes, options.ReadOnly, options.MayTurn || !options.ReadOnly);
         held = new HeldWrites(growth, options, clock, metrics);
         held.Grown(table.AllocatedBytes);
     }
 
     public string Name => options.Name;
 
-    public long SizeBytes => options.MaximumBytes;
+    public long SizeBytes => Volatile.Read(ref maximumBytes);
 
     public int SectorSize { get; }
 
-    public bool ReadOnly => options.ReadOnly;
+    public bool ReadOnly => readOnly;
 
     public SegmentTable Table => table;
 
@@ -67,7 +68,7 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
     public bool IsClosed => closed;
 
     /// <summary>Writes waiting for space now.</summary>
-    public int HeldWrites => held.Count;
+    public int HeldWrites => held.Count + awaitingTurn;
 
     /// <summary>Writes given to the device that have not returned.</summary>
     public int OutstandingWrites => issued.Count;
@@ -110,11 +111,15 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
     public async ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone)
     {
         metrics?.Requested("read", buffer.Length);
-        if (Refusal(offsetBytes, buffer.Length, NbdError.Invalid) is { } refused)
+        if (Refusal(offsetBytes, buffer.Length, AnnouncedBytes, NbdError.Invalid) is { } refused)
         {
             return Answer(refused);
         }
 
+        if (standby is { } waiting && offsetBytes + buffer.Length > table.AllocatedBytes && await FollowAsync(waiting) is not NbdError.None and var unknown)
+        {
+            return unknown;
+        }
         var live = table;
         var inside = (int)Math.Clamp(live.AllocatedBytes - offsetBytes, 0, buffer.Length);
         try
@@ -140,6 +145,7 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
     public async ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone)
     {
         metrics?.Requested("write", data.Length);
+        await AwaitTurnAsync(gone);
         if (RefusalOfChange(offsetBytes, data.Length, NbdError.NoSpace) is { } refused)
         {
             return Answer(refused);
@@ -162,6 +168,7 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
     public async ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone)
     {
         metrics?.Requested("zero", lengthBytes);
+        await AwaitTurnAsync(gone);
         if (RefusalOfChange(offsetBytes, lengthBytes, NbdError.NoSpace) is { } refused)
         {
             return Answer(refused);
@@ -271,6 +278,11 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
 
         try
         {
+            if (readOnly)
+            {
+                // It turned while this write waited for space.
+                return Answer(NbdError.NotPermitted);
+            }
             var live = table;
             var pieces = live.Locate(offsetBytes, lengthBytes);
             foreach (var piece in lengthBytes <= StepBytes ? pieces : pieces.SelectMany(Steps))
@@ -318,9 +330,9 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
     }
 
     NbdError? RefusalOfChange(long offsetBytes, long lengthBytes, NbdError pastTheEnd) =>
-        ReadOnly ? NbdError.NotPermitted : Refusal(offsetBytes, lengthBytes, pastTheEnd);
+        ReadOnly ? NbdError.NotPermitted : Refusal(offsetBytes, lengthBytes, SizeBytes, pastTheEnd);
 
-    NbdError? Refusal(long offsetBytes, long lengthBytes, NbdError pastTheEnd)
+    NbdError? Refusal(long offsetBytes, long lengthBytes, long endBytes, NbdError pastTheEnd)
     {
         if (closed)
         {
@@ -332,7 +344,7 @@ public sealed class VolumeExport : INbdExport, ILiveVolume
             return NbdError.Invalid;
         }
 
-        return offsetBytes > SizeBytes - lengthBytes ? pastTheEnd : null;
+        return offsetBytes > endBytes - lengthBytes ? pastTheEnd : null;
     }
 
     GrowOutcome.Refused Refuse(GrowRefusal reason, string why)

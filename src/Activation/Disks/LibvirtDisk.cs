@@ -9,6 +9,16 @@ namespace OvirtSpm.Activation.Disks;
 /// </remarks>
 static class LibvirtDisk
 {
+    /// <summary>A comment for whoever pastes the element. It may not have two hyphens in a row.</summary>
+    public const string MonitorAdvice = """
+        <!-- The node needs a QMP socket of its own to extend disks early, and for snapshots, merges, resizes, moves and backups
+             of the running guest. Put this into <domain>, with the guest's name for NAME, and give the path to 'spm guest watch':
+               <commandline xmlns="http://libvirt.org/schemas/domain/qemu/1.0">
+                 <arg value="-qmp"/><arg value="unix:/var/lib/libvirt/qemu/NAME.spm,server=on,wait=off"/>
+               </commandline>
+             Without it a disk grows only when a write waits at its end, and nobody continues a guest that paused. -->
+        """;
+
     /// <param name="disk">Leaf first.</param>
     public static string Xml(IReadOnlyList<DiskLayer> disk)
     {
@@ -22,6 +32,10 @@ static class LibvirtDisk
             disk[0].ReadOnly ? new XElement("readonly") : null);
         return element.ToString().ReplaceLineEndings("\n");
     }
+
+    /// <summary>One volume as the target of a snapshot or a copy.</summary>
+    public static XElement Target(DiskLayer layer) =>
+        new("disk", new XAttribute("type", TypeOf(layer)), new XElement("driver", new XAttribute("type", FormatOf(layer))), SourceOf(layer));
 
     static XElement Below(IReadOnlyList<DiskLayer> disk, int depth) => depth == disk.Count
         ? new XElement("backingStore")

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Activation.Disks;
@@ -29,6 +30,28 @@ static partial class QemuDisk
     public static string Arguments(IReadOnlyList<DiskLayer> disk) =>
         string.Join(' ', BlockDevices(disk).Select(option => $"-blockdev {Word(option)}").Append($"-device virtio-blk-pci,werror=stop,rerror=stop,drive={NodeOf(disk)}"));
 
+    /// <summary>What <c>blockdev-add</c> takes for one volume that is written.</summary>
+    /// <param name="backing">The node below it; null for none, whatever its header says.</param>
+    public static JsonObject Node(DiskLayer layer, string name, string? backing)
+    {
+        var file = layer.IsFile || layer.IsDevice
+            ? new JsonObject { ["driver"] = layer.IsFile ? "file" : "host_device", ["filename"] = layer.Path, ["cache"] = new JsonObject { ["direct"] = true } }
+            : new JsonObject
+            {
+                ["driver"] = "nbd", ["server"] = new JsonObject { ["type"] = "unix", ["path"] = layer.Path }, ["export"] = $"{layer.Volume}", ["reconnect-delay"] = ReconnectSeconds,
+            };
+        var node = new JsonObject { ["driver"] = layer.IsRaw ? "raw" : "qcow2", ["node-name"] = name, ["file"] = file };
+        if (layer.IsFile)
+        {
+            (node["discard"], file["locking"]) = ("unmap", "on");
+        }
+        if (!layer.IsRaw)
+        {
+            node["backing"] = backing;
+        }
+        return node;
+    }
+
     static IEnumerable<KeyValuePair<string, string>> Options(IReadOnlyList<DiskLayer> disk, DiskLayer layer, int depth)
     {
         yield return new("driver", layer.IsRaw ? "raw" : "qcow2");
@@ -37,9 +60,9 @@ static partial class QemuDisk
         {
             yield return new("read-only", "on");
         }
-        if (layer is { IsFile: true, ReadOnly: false })
+        if (layer.IsFile && !disk[0].ReadOnly)
         {
-            // What the guest trims is free for others at once.
+            // What the guest trims is free for others at once. A lower volume becomes the top by a merge.
             yield return new("discard", "unmap");
             yield return new("file.discard", "unmap");
         }

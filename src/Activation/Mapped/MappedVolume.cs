@@ -79,6 +79,33 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         }
     }
 
+    public async Task TurnAsync(bool toReadOnly, long toBytes)
+    {
+        await changing.WaitAsync();
+        try
+        {
+            if (!closed)
+            {
+                await Task.Run(() => Turn(mapper, identity.Uuid, toReadOnly));
+            }
+            (readOnly, maximumBytes) = (toReadOnly, toBytes);
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>The same table with another access; returns when every write below the old one has.</summary>
+    public static void Turn(IDeviceMapper mapper, string uuid, bool readOnly)
+    {
+        if (mapper.Find(uuid) is { HasLive: true } map && map.ReadOnly != readOnly)
+        {
+            mapper.Load(uuid, map.Live, readOnly);
+            mapper.Resume(uuid);
+        }
+    }
+
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
     {
         if (cutting is { IsCompleted: false } waiting)

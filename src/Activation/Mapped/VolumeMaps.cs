@@ -29,8 +29,10 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     /// <summary>As <see cref="Open"/>, on a thread that udev, or a device that does not answer, may keep waiting.</summary>
     /// <param name="isThin">It has a guest's map also when it has grown to its full size: that path stands in the guest's configuration.</param>
     /// <param name="writtenBytes">Behind as many bytes nothing of the volume is in use. Asked only while nobody has it open.</param>
+    /// <param name="mayTurn">It lies below another volume, and a merge may write it while its guest runs.</param>
     public Task<IMappedVolume> OpenAsync(
-        VolumeGroup group, LogicalVolume volume, SegmentTable table, long maximumBytes, bool readOnly, bool isThin, TailOptions tail, Func<ValueTask<long>> writtenBytes) => Task.Run(async () =>
+        VolumeGroup group, LogicalVolume volume, SegmentTable table, long maximumBytes, bool readOnly, bool isThin, TailOptions tail, Func<ValueTask<long>> writtenBytes,
+        bool mayTurn = false) => Task.Run(async () =>
     {
         var identity = MapIdentity.Of(group, volume);
         try
@@ -38,7 +40,12 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             // One that nobody has open is made again.
             var isOpen = !TailStack.TryRemove(mapper, identity);
             // Whoever has the volume's own map open goes on with that.
-            var holds = HoldsNew && mapsNew && !readOnly && (isOpen || isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 });
+            var holds = HoldsNew && mapsNew && (!readOnly || mayTurn) && (isOpen || isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 });
+            if (mayTurn && !readOnly)
+            {
+                // A former life ended between the change of its entry and that of its map.
+                MappedVolume.Turn(mapper, identity.Uuid, readOnly: false);
+            }
             var own = Open(identity, table, maximumBytes, readOnly);
             if (!isOpen && !holds)
             {
@@ -47,7 +54,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             var stack = isOpen
                 ? TailStack.Restore(mapper, identity, table.AllocatedBytes, maximumBytes, holds ? group.ExtentSizeBytes : null)
                     ?? throw Refusal.Conflict($"volume {volume.Name} is not activated: device-mapper has maps above it that this node did not make. End the program that uses them, then remove them with 'dmsetup remove'.")
-                : TailStack.Make(mapper, identity, table.AllocatedBytes, table.AllocatedBytes < maximumBytes ? await writtenBytes() : maximumBytes, maximumBytes, group.ExtentSizeBytes);
+                : TailStack.Make(mapper, identity, table.AllocatedBytes, table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes, maximumBytes, group.ExtentSizeBytes, readOnly);
             var guest = mapper.Find(TailLayers.GuestOf(identity).Uuid) ?? throw new IOException("another program removed it at once");
             return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.MakeNode(guest), tail, clock);
         }

@@ -21,7 +21,7 @@ internal sealed class TailStack
     private readonly IDeviceMapper _mapper;
     private readonly MapIdentity _volume, _guest;
     private readonly string _number;
-    private readonly long _sizeBytes;
+    private long _sizeBytes;
     private readonly long? _reserveBytes;
     private TailChain _chain;
     private (long EndBytes, string? Gate) _shaped;
@@ -35,6 +35,9 @@ internal sealed class TailStack
 
     /// <summary>Where the guest's writes wait, or fail.</summary>
     public long EndBytes => _chain.EndBytes;
+
+    /// <summary>Nothing is held then.</summary>
+    public bool IsReadOnly { get; private set; }
 
     public bool IsDropped => _chain.IsDropped;
 
@@ -50,17 +53,17 @@ internal sealed class TailStack
 
     /// <summary>Above a volume's own map, of which nobody else has anything open.</summary>
     /// <param name="writtenBytes">Nothing behind them is in use.</param>
-    public static TailStack Make(IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long writtenBytes, long sizeBytes, long reserveBytes)
+    public static TailStack Make(IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long writtenBytes, long sizeBytes, long reserveBytes, bool readOnly = false)
     {
         var (guest, own) = (TailLayers.GuestOf(volume), Require(mapper, volume.Uuid));
         // R15: as much of its last extent as its guest has not written to.
         var end = Math.Min(allocatedBytes, Math.Max(allocatedBytes - reserveBytes, CowSizes.RoundUp(writtenBytes, LargestSectorBytes)));
         var chain = new TailChain(end, [], IsDropped: true);
-        var stack = new TailStack(mapper, volume, own.Number, chain, (end, null), allocatedBytes, sizeBytes, reserveBytes);
+        var stack = new TailStack(mapper, volume, own.Number, chain, (end, null), allocatedBytes, sizeBytes, reserveBytes) { IsReadOnly = readOnly };
         stack.Hold(end);
         stack._shaped = (end, HeldGate(stack._chain));
         mapper.Create(guest.Name, guest.Uuid);
-        mapper.Load(guest.Uuid, stack.GuestTable(stack._chain), readOnly: false);
+        mapper.Load(guest.Uuid, stack.GuestTable(stack._chain), readOnly);
         mapper.Resume(guest.Uuid);
         return stack;
     }
@@ -77,11 +80,11 @@ internal sealed class TailStack
         }
         var size = guest.Live.Count == 2 ? guest.Live.Sum(target => target.LengthSectors) * TailTable.SectorBytes : sizeBytes;
         var shaped = (guest.Live[0].LengthSectors * TailTable.SectorBytes, guest.Live.Count == 2 ? TailTable.DeviceOf(guest.Live[1]) : null);
-        var stack = new TailStack(mapper, volume, own.Number, chain, shaped, allocatedBytes, size, reserveBytes);
+        var stack = new TailStack(mapper, volume, own.Number, chain, shaped, allocatedBytes, size, reserveBytes) { IsReadOnly = guest.ReadOnly };
         if (guest.HasInactive)
         {
             // Killed between load and resume: what waits to be made live has maps open that are to go.
-            mapper.Load(guest.Uuid, guest.Live, readOnly: false);
+            mapper.Load(guest.Uuid, guest.Live, guest.ReadOnly);
         }
         if (!chain.IsDropped)
         {
@@ -137,7 +140,7 @@ internal sealed class TailStack
     /// <summary>The new table is loaded. The caller resumes the guest's map, which waits for everything that is under way, and then calls <see cref="Reshaped"/>.</summary>
     public TailChain BeginReshape()
     {
-        _mapper.Load(_guest.Uuid, GuestTable(_chain), readOnly: false);
+        _mapper.Load(_guest.Uuid, GuestTable(_chain), IsReadOnly);
         return _chain;
     }
 
@@ -168,6 +171,23 @@ internal sealed class TailStack
             var end = Math.Min(_allocatedBytes, _sizeBytes);
             LetPass(_chain, end, null);
             _chain = _chain with { EndBytes = end, IsDropped = true };
+        }
+    }
+
+    /// <summary>Another access or size: every hold has the size in it, so they go and one is made anew.</summary>
+    public void Turn(bool readOnly, long sizeBytes)
+    {
+        if (sizeBytes != _sizeBytes || readOnly && !(EndsGuest && IsDropped))
+        {
+            Drop();
+            Reshape();
+        }
+        (IsReadOnly, _sizeBytes) = (readOnly, sizeBytes);
+        // Else nothing changed, and a reshape would wait for writes that are held.
+        if (EndsGuest)
+        {
+            Grown(_allocatedBytes);
+            Reshape();
         }
     }
 
@@ -246,7 +266,7 @@ internal sealed class TailStack
     /// <summary>A fresh hold at <paramref name="end"/>, where there is anything behind it.</summary>
     private void Hold(long end)
     {
-        if (end >= _sizeBytes || _reserveBytes is null)
+        if (end >= _sizeBytes || _reserveBytes is null || IsReadOnly)
         {
             _chain = _chain with { EndBytes = end, IsDropped = true };
             return;

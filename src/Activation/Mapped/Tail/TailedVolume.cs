@@ -81,6 +81,24 @@ internal sealed class TailedVolume : IMappedVolume
         return new GrowOutcome.Grown(_stack.EndBytes);
     }
 
+    public async Task TurnAsync(bool readOnly, long maximumBytes)
+    {
+        await _volume.TurnAsync(readOnly, maximumBytes);
+        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : _options.Look, _clock))
+        {
+            await LockedAsync(() =>
+            {
+                isDone = _reshapingSince is null;
+                if (isDone && !_closed)
+                {
+                    _stack.Turn(readOnly, maximumBytes);
+                }
+            });
+        }
+    }
+
+    public bool IsAt(string path) => path == SocketPath || path == _volume.SocketPath;
+
     public Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => MappedVolume.UsersAsync(_mapper, TailLayers.GuestOf(_volume.Identity).Uuid, patience, _clock);
 
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
@@ -169,7 +187,7 @@ internal sealed class TailedVolume : IMappedVolume
             }
             try
             {
-                await Task.Delay(_options.Look, _clock, _stop.Token);
+                await Task.Delay(_stack.IsReadOnly ? HoldAgainAfter : _options.Look, _clock, _stop.Token);
             }
             catch (OperationCanceledException)
             {

@@ -47,15 +47,16 @@ sealed class NbdClient : IAsyncDisposable
 
     /// <param name="name">Of the place, for people.</param>
     /// <param name="withMap">To learn where it has data, if the server knows.</param>
+    /// <param name="context">The meta context of another map than that.</param>
     /// <inheritdoc cref="ConnectAsync(string, string, CancellationToken)"/>
-    public static async Task<NbdClient> ConnectAsync(EndPoint place, string name, string export, bool withMap, CancellationToken stop)
+    public static async Task<NbdClient> ConnectAsync(EndPoint place, string name, string export, bool withMap, CancellationToken stop, string? context = null)
     {
         var socket = place is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
         try
         {
             await socket.ConnectAsync(place, stop);
             var stream = new NetworkStream(socket, ownsSocket: true);
-            var client = new NbdClient(socket, stream, await NbdGreeting.NegotiateAsync(stream, export, withMap, stop));
+            var client = new NbdClient(socket, stream, await NbdGreeting.NegotiateAsync(stream, export, withMap, stop, context));
             client.receiving = client.ReceiveAsync();
             return client;
         }

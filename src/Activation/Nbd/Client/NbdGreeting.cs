@@ -30,7 +30,7 @@ static class NbdGreeting
 
     /// <param name="withMap">Ask for the map and the smallest request, too; a server that has neither is no worse for it.</param>
     /// <exception cref="IOException">The server is not NBD, too old, or refuses the export.</exception>
-    public static async Task<NbdTerms> NegotiateAsync(Stream stream, string export, bool withMap, CancellationToken stop)
+    public static async Task<NbdTerms> NegotiateAsync(Stream stream, string export, bool withMap, CancellationToken stop, string? context = null)
     {
         var greeting = new byte[18];
         await stream.ReadExactlyAsync(greeting, stop);
@@ -41,9 +41,10 @@ static class NbdGreeting
         await stream.WriteAsync(Number((uint)(BinaryPrimitives.ReadUInt16BigEndian(greeting.AsSpan(16)) & 3)), stop);
 
         var name = Encoding.UTF8.GetBytes(export);
+        var asked = Encoding.UTF8.GetBytes(context ?? "base:allocation");
         var hasMap = withMap
             && (await AskAsync(stream, StructuredReply, [], stop))[^1].Type == Acknowledge
-            && (await AskAsync(stream, SetMetaContext, [.. Number((uint)name.Length), .. name, .. Number(1), .. Number(15), .. "base:allocation"u8], stop)).Exists(reply => reply.Type == MetaContext);
+            && (await AskAsync(stream, SetMetaContext, [.. Number((uint)name.Length), .. name, .. Number(1), .. Number((uint)asked.Length), .. asked], stop)).Exists(reply => reply.Type == MetaContext);
 
         var replies = await AskAsync(stream, Go, [.. Number((uint)name.Length), .. name, .. withMap ? (ReadOnlySpan<byte>)[0, 1, 0, (byte)BlockSize] : [0, 0]], stop);
         var (last, why) = replies[^1];

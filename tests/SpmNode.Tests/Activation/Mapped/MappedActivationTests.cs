@@ -330,6 +330,22 @@ public class MappedActivationTests
         Assert.Equal(0, kernel.Count);
     }
 
+    [Fact]
+    public async Task A_node_that_starts_again_does_not_grow_an_open_raw_map_over_what_is_not_zeroed()
+    {
+        var (lun, _, term) = await VolumeAsync();
+        var raw = await term.CreateAsync("raw", Extent);
+        await (await TestHost.JoinAsync(lun, 2, kernel)).Activator.ActivateAsync($"{raw}", readOnly: false);
+        kernel.Open();
+        await term.Work.ExtendAsync(term.Work.Find(raw)!, 2 * Extent);
+
+        var next = await TestHost.JoinAsync(lun, 2, kernel);
+        await next.Activator.RestoreAsync();
+
+        Assert.Equal(raw, Assert.Single(next.Activator.Active).Volume);
+        Assert.Equal(Extent / 512, kernel.Only.Live.Sum(target => target.LengthSectors));
+    }
+
     const long Extent = 128L << 20;
 
     async Task<(TestHost Host, ActiveVolume Active, TestTerm Term)> ActiveAsync()
