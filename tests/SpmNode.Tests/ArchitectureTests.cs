@@ -17,7 +17,7 @@ public partial class ArchitectureTests
     /// The same for the folders of SpmNode.
     static readonly string[] Folders =
     [
-        "Processes", "Terminal", "Events", "Web", "Api", "Roles", "Cluster", "Offline", "LeaseService", "HostLvm", "Guests", "Tasks", "Mesh", "People", "Node", "Metrics", "Linux", "Qemu", "Templates", "Composition", "Machine",
+        "Processes", "Terminal", "Events", "Web", "Api", "Roles", "Cluster", "Offline", "LeaseService", "HostLvm", "Guests", "Tasks", "Live", "Backups", "Mesh", "People", "Node", "Metrics", "Linux", "Qemu", "Templates", "Composition", "Machine",
         "Demo", "Bench", "Manual", "Cli",
     ];
 

@@ -203,7 +203,7 @@ public sealed partial class ReferenceTests
     {
         var answer = (HttpStatusCode.BadRequest, "");
         // A body of several kinds is read only when it says of which it is; the others read either. A guard without "on" is only a look.
-        foreach (var body in new[] { """{"change":"share","on":true}""", """{"op":"flush"}""" })
+        foreach (var body in new[] { """{"change":"share","on":true}""", """{"op":"flush"}""", """{"step":"end"}""" })
         {
             using var request = new HttpRequestMessage(new HttpMethod(route.Method), PathParameter().Replace(route.Path, AnyId));
             request.Content = route.Method is "POST" or "PUT" or "PATCH" ? new StringContent(body, Encoding.UTF8, "application/json") : null;

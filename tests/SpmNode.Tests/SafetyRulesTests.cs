@@ -83,7 +83,7 @@ public partial class SafetyRulesTests
     private static partial Regex Comment();
 
     /// <summary>Behind another byte, C3 is machine code.</summary>
-    [GeneratedRegex(@"\b(R\d+[a-z]?|[SL]\d+|(?<!\b[0-9A-F]{2} )[CF]\d+)\b")]
+    [GeneratedRegex(@"\b(R\d+[a-z]?|[SLG]\d+|(?<!\b[0-9A-F]{2} )[CF]\d+)\b")]
     private static partial Regex Citation();
 
     [GeneratedRegex(@"^### ([RSLCF]\d+[a-z]?): ", RegexOptions.Multiline)]

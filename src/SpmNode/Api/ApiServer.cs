@@ -82,6 +82,7 @@ static class ApiServer
         MapHosts(app, node);
         AccessRoutes.Map(app, node, doors.People);
         TaskRoutes.Map(app, node);
+        GuestTaskRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, doors);
@@ -241,7 +242,7 @@ static class ApiServer
         {
             // A body of one of several kinds that does not say of which.
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            await context.Response.WriteAsJsonAsync(new ErrorReply("the request cannot be read: it does not say what to do. Name it in the field 'change' for a volume, 'op' for an upload.", nameof(RefusalCode.Invalid)), WireJson.Options);
+            await context.Response.WriteAsJsonAsync(new ErrorReply("the request cannot be read: it does not say what to do. Name it in the field 'change' for a volume, 'op' for an upload, 'work' for a guest.", nameof(RefusalCode.Invalid)), WireJson.Options);
         }
         catch (IOException failed) when (!context.Response.HasStarted)
         {

@@ -10,6 +10,9 @@ interface INodeService : IStoragePool
 
     ITaskService Tasks { get; }
 
+    /// <summary>Null where volumes are not part of chains.</summary>
+    IGuestTasks? GuestTasks => null;
+
     IDiskTransfers Transfers { get; }
 
     /// <summary>Told what people change.</summary>

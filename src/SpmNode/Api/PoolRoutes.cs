@@ -22,6 +22,8 @@ static class PoolRoutes
         pool.MapGet("/volumes/{volume}", (string volume) => new GetVolumeRequest(volume));
         pool.MapGet("/volumes/{volume}/check", (string volume) => new CheckVolumeRequest(volume));
         pool.MapGet("/volumes/{volume}/measure", (string volume) => new MeasureVolumeRequest(volume));
+        pool.MapGet("/volumes/{volume}/snapshots", (string volume) => new ListSnapshotsRequest(volume));
+        pool.MapPost("/live-steps", (LiveStep step) => step);
         pool.MapPost("/volumes", (CreateVolumeRequest request) => request);
         pool.MapPost("/volumes/{volume}/extend", (string volume, ExtendVolumeRequest request) => request with { Volume = volume });
         pool.MapPost("/volumes/{volume}/changes", (string volume, VolumeChange change) => change with { Volume = volume });
@@ -57,6 +59,8 @@ static class PoolRoutes
         GetVolumeRequest asked => (HttpMethod.Get, Volume(asked.Volume), null),
         CheckVolumeRequest asked => (HttpMethod.Get, Volume(asked.Volume) + "/check", null),
         MeasureVolumeRequest asked => (HttpMethod.Get, Volume(asked.Volume) + "/measure", null),
+        ListSnapshotsRequest asked => (HttpMethod.Get, Volume(asked.Volume) + "/snapshots", null),
+        LiveStep => (HttpMethod.Post, "v1/live-steps", request),
         CreateVolumeRequest => (HttpMethod.Post, "v1/volumes", request),
         ExtendVolumeRequest asked => (HttpMethod.Post, Volume(asked.Volume) + "/extend", request),
         VolumeChange asked => (HttpMethod.Post, Volume(asked.Volume) + "/changes", request),

@@ -14,7 +14,7 @@ static class RouteRoles
         [
             "GET /v1/status", "GET /v1/hosts", "GET /v1/volumes", "GET /v1/volumes/{volume}", "GET /v1/volumes/{volume}/check", "GET /v1/volumes/{volume}/measure", "GET /v1/guests", "GET /v1/guard",
             "GET /v1/domain", "GET /v1/leases", "GET /v1/leases/held", "GET /v1/tasks", "GET /v1/tasks/{task}", "GET /v1/events",
-            "GET /v1/live", "POST /v1/session",
+            "GET /v1/live", "POST /v1/session", "GET /v1/volumes/{volume}/snapshots", "GET /v1/guest-tasks", "GET /v1/guest-tasks/{task}",
         ]),
         (Role.Mover,
         [
@@ -27,6 +27,7 @@ static class RouteRoles
             "POST /v1/volumes/{volume}/activate", "POST /v1/volumes/{volume}/deactivate", "POST /v1/guests", "DELETE /v1/guests/{name}",
             "POST /v1/uploads", "POST /v1/volumes/{volume}/downloads", "DELETE /v1/transfers/{transfer}", "GET /v1/transfers/{transfer}/extents",
             "GET /v1/transfers/{transfer}/content", "HEAD /v1/transfers/{transfer}/content", "PUT /v1/transfers/{transfer}/content", "PATCH /v1/transfers/{transfer}/content",
+            "POST /v1/guest-tasks", "DELETE /v1/guest-tasks/{task}", "POST /v1/guest-tasks/{task}/finish", "POST /v1/volumes/{volume}/migrate-prepare",
             "POST /v1/leases", "POST /v1/templates/{template}/fetch", "DELETE /v1/templates/{template}",
             // Operators let other pools fetch volumes, and end that; whatever else is given or taken back there needs an admin.
             "POST /v1/access", "DELETE /v1/access/{name}",
@@ -35,7 +36,7 @@ static class RouteRoles
             // They read much of the LUN, beside the leases.
             "GET /v1/journal", "GET /v1/garbage", "GET /v1/domain/check",
         ]),
-        (Role.Member, ["POST /v1/handover", "POST /v1/handover/notice", "POST /v1/events", "GET /v1/authority/key"]),
+        (Role.Member, ["POST /v1/handover", "POST /v1/handover/notice", "POST /v1/events", "GET /v1/authority/key", "POST /v1/live-steps", "POST /v1/peer-steps"]),
         (Role.Admin,
         [
             "POST /v1/hosts/{host}/wishes", "POST /v1/hosts/{host}/confirm-dead", "POST /v1/devices", "POST /v1/space", "POST /v1/guard", "POST /v1/garbage/collect",

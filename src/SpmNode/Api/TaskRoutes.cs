@@ -21,7 +21,7 @@ static class TaskRoutes
     public static Task<IResult> BeginAsync(INodeService node, HttpRequest http, Func<TaskReply> begin) => ApiServer.AtLeaderAsync(
         node, http, () => Task.FromResult(begin()), task => Results.Accepted($"/v1/tasks/{task.Task}", task));
 
-    static TimeSpan Wait(double? seconds) => seconds is null or (>= 0 and <= 3600)
+    public static TimeSpan Wait(double? seconds) => seconds is null or (>= 0 and <= 3600)
         ? TimeSpan.FromSeconds(seconds ?? 0)
         : throw Refusal.Invalid($"a wait of {seconds} seconds is refused: give 0 to 3600. The answer comes after 30 s at the latest, so ask again.");
 }

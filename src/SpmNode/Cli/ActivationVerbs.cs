@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.Activation.Disks;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
@@ -87,7 +88,7 @@ static class ActivationVerbs
         return command;
     }
 
-    static Option<string> Print()
+    public static Option<string> Print()
     {
         var print = new Option<string>("--print")
         {
@@ -105,17 +106,19 @@ static class ActivationVerbs
             Output.WriteJson(active);
             return 0;
         }
-        Console.Out.WriteLine(form switch
-        {
-            "path" => active.Socket,
-            // A tree is no disk, whatever is printed by default.
-            "lxc" or "qemu" when active.Lxc is { } lines => lines,
-            "lxc" => throw Refusal.Conflict($"volume {active.Volume} is a disk, and a container needs a tree of files: 'spm template add --format tree' makes trees from an archive."),
-            "libvirt" => DiskOf(active).Libvirt,
-            _ => DiskOf(active).Qemu,
-        });
+        Console.Out.WriteLine(Printed(active, form));
         return 0;
     }
+
+    public static string Printed(ActivateVolumeReply active, string? form) => form switch
+    {
+        "path" => active.Socket,
+        // A tree is no disk, whatever is printed by default.
+        "lxc" or "qemu" when active.Lxc is { } lines => lines,
+        "lxc" => throw Refusal.Conflict($"volume {active.Volume} is a disk, and a container needs a tree of files: 'spm template add --format tree' makes trees from an archive."),
+        "libvirt" => $"{DiskOf(active).Libvirt}\n{LibvirtDisk.MonitorAdvice}",
+        _ => DiskOf(active).Qemu,
+    };
 
     public static Command Deactivate()
     {

@@ -8,10 +8,22 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm bench …</c>: measured here and now, beside the peer in the same run.</summary>
 static class BenchVerbs
 {
-    public static Command Create() => new("bench", "Measure disks, extends, images, leases, messages and large pools")
+    public static Command Create() => new("bench", "Measure disks, extends, images, leases, snapshots, messages and large pools")
     {
-        DiskBenchVerb.Create(), Extend(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), MessagesBenchVerb.Create(), PoolBenchVerb.Create(),
+        DiskBenchVerb.Create(), Extend(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), Live(), MessagesBenchVerb.Create(), PoolBenchVerb.Create(),
     };
+
+    static Command Live()
+    {
+        var json = CommonOptions.Json();
+        var command = new Command("live", "Measure snapshots and merges below a QEMU that writes, beside qemu-img commit and a plain copy.") { json };
+        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        {
+            Print(await LiveBench.RunAsync(Console.Error.WriteLine, stop), parsed.GetValue(json), ["WHAT", "MEDIAN", "WORST"], one => [one.What, $"{one.Median} {one.Unit}", $"{one.Worst} {one.Unit}"]);
+            return 0;
+        }));
+        return command;
+    }
 
     static Command Extend()
     {

@@ -18,12 +18,15 @@ static class Failures
     };
 
     /// <summary>A program is one verb.</summary>
-    static (bool Json, string? Node, string Advice) mode;
+    static (bool Json, string? Node, string Advice, string? OnConflict) mode;
 
     public static void UseJson(bool wanted) => mode.Json = wanted;
 
     /// <summary>What is said, too, if this node does not answer.</summary>
     public static void AdviseWhenSilent(string node, string advice) => (mode.Node, mode.Advice) = (node, advice);
+
+    /// <summary>What is said, too, if the verb ends in a conflict.</summary>
+    public static void AdviseOnConflict(string advice) => mode.OnConflict = advice;
 
     /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
     /// <param name="reason">As in <see cref="ErrorReply"/>.</param>
@@ -33,6 +36,10 @@ static class Failures
         if (code == nameof(RefusalCode.Unavailable) && mode.Node is { } node && message.Contains(node, StringComparison.Ordinal))
         {
             message = $"{message} {mode.Advice}";
+        }
+        if (code == nameof(RefusalCode.Conflict) && mode.OnConflict is { } advice)
+        {
+            message = $"{message} {advice}";
         }
         // With --json, too: programs were written that look for the sentence.
         Console.Error.WriteLine($"spm: {PlainText.Indented(message)}");

@@ -14,12 +14,16 @@ static class GuestVerbs
     static readonly Option<string> on = CommonOptions.On();
     static readonly Option<bool> json = CommonOptions.Json();
 
-    public static Command Create() => new("guest", "Guests whose disks a node extends before they are full") { Watch(), List(), Forget() };
+    public static Command Create() => new("guest", "Guests whose disks a node extends before they are full")
+    {
+        Watch(), List(), Forget(), MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
+    };
 
     static Command Watch()
     {
         var qmp = new Option<string>("--qmp") { Description = "full path of QEMU's QMP socket", Required = true };
         var name = new Option<string>("--name") { Description = "a name for people" };
+        var agent = new Option<string>("--agent") { Description = "full path of the socket of QEMU's guest agent, to freeze file systems for snapshots and backups" };
         var behavior = new Option<string>("--resume-behavior")
         {
             Description = "after a storage error: auto_resume (default) continues the guest when the storage is back, leave_paused does not, kill ends it if the storage is away too long",
@@ -27,13 +31,13 @@ static class GuestVerbs
         var killAfter = new Option<double?>("--kill-after") { Description = "with kill: how many seconds the guest may be stopped (default 80)" };
         var command = new Command("watch", "Watch a guest on the node's host: extend its disks, and continue it after a pause. Repeat the command to change the resume behavior.")
         {
-            qmp, name, behavior, killAfter, on, url, json,
+            qmp, name, agent, behavior, killAfter, on, url, json,
         };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
             Print(parsed, [await node.WatchGuestAsync(new WatchGuestRequest(
-                parsed.GetValue(qmp)!, parsed.GetValue(name), parsed.GetValue(behavior), parsed.GetValue(killAfter)))]);
+                parsed.GetValue(qmp)!, parsed.GetValue(name), parsed.GetValue(behavior), parsed.GetValue(killAfter), parsed.GetValue(agent)))]);
             return 0;
         }));
         return command;

@@ -76,7 +76,7 @@ static class InitVerbs
         return 0;
     }
 
-    static bool Ask()
+    public static bool Ask()
     {
         if (Console.IsInputRedirected)
         {

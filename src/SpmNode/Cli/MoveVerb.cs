@@ -17,6 +17,7 @@ static class MoveVerb
     static readonly Option<string> lun = new("--lun", "--domain") { Description = "without nodes: the domain that has the volume, by its LUN or its directory" };
     static readonly Option<string> toLun = new("--to-lun", "--to-domain") { Description = "without nodes: the domain that gets the volume, by its LUN or its directory" };
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
+    static readonly Option<string> speed = RunningGuest.Speed();
     static readonly Option<bool> wait = CommonOptions.Wait();
     static readonly Option<bool> json = CommonOptions.Json();
 
@@ -25,7 +26,7 @@ static class MoveVerb
     public static Command Create()
     {
         var command = new Command(
-            "move", "Move a volume and its parents to another domain. If it is interrupted, repeat the command.") { reference, url, toUrl, lun, toLun, sectorSize, wait, json };
+            "move", "Move a volume and its parents to another domain. If it is interrupted, repeat the command.") { reference, url, toUrl, lun, toLun, speed, sectorSize, wait, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var (asJson, volume) = (parsed.GetValue(json), parsed.GetValue(reference)!);
@@ -36,7 +37,8 @@ static class MoveVerb
                     here, there, parsed.GetValue(sectorSize), volume, parsed.GetValue(wait), progress, stop)),
                 _ => throw Refusal.Invalid("give --url and --to-url while nodes run, or --lun and --to-lun while none runs."),
             };
-            var moved = await TerminalProgress.RunAsync("moving", asJson, run);
+            var moved = await RunningGuest.TryChangeAsync(Ends(parsed).Url, new GuestWork.Move(to, RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] }, asJson, stop)
+                ?? await TerminalProgress.RunAsync("moving", asJson, run);
             VolumeVerbs.Say(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
             return 0;
         }));

@@ -18,6 +18,7 @@ public static class SpmCommand
         ["doctor"] = DoctorVerb.Create,
         ["domain"] = DomainVerbs.Create,
         ["volume"] = VolumeVerbs.Create,
+        ["snapshot"] = SnapshotVerbs.Create,
         ["template"] = TemplateVerbs.Create,
         ["image"] = ImageVerbs.Create,
         ["metadata"] = MetadataVerbs.Create,

@@ -5,18 +5,18 @@ using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm task …</c>: long work of the SPM.</summary>
+/// <summary><c>spm task …</c>: long work of the SPM, and of nodes on their running guests.</summary>
 static class TaskVerbs
 {
-    static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan Look = TimeSpan.FromSeconds(1), HostPatience = TimeSpan.FromSeconds(3);
 
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string> task = new("task") { Description = "the task's id, as 'spm task list' shows it" };
 
-    public static Command Create() => new("task", "Long work of the SPM: copies, merges, imports, moves")
+    public static Command Create() => new("task", "Long work: copies, merges, imports, moves, backups")
     {
-        Verb("list", "List running tasks and the last ones that ended.", [], async (node, parsed, _) => Print(parsed, await node.TasksAsync())),
+        Verb("list", "List running tasks and the last ones that ended.", [], async (node, parsed, _) => Print(parsed, await ListAsync(node))),
         Verb("show", "Show one task.", [task], async (node, parsed, _) =>
             Print(parsed, await node.TaskAsync(parsed.GetValue(task)!))),
         Verb("wait", "Wait until a task has ended. Exit code 1 if it failed or was cancelled.", [task], async (node, parsed, stop) =>
@@ -33,12 +33,34 @@ static class TaskVerbs
                 return now;
             }));
         }),
+        Verb("finish", "End a backup that was read over NBD, and keep its checkpoint. Exit code 1 if what was read is no backup.", [task], async (node, parsed, stop) =>
+            Print(parsed, await new RunningGuest(node, await node.FinishBackupAsync(parsed.GetValue(task)!)).FollowAsync(_ => false, null, stop))),
         Verb("cancel", "Cancel a task and undo what it has begun.", [task], async (node, parsed, _) =>
         {
             Print(parsed, await node.CancelTaskAsync(parsed.GetValue(task)!));
             return 0;
         }),
     };
+
+    /// <summary>The SPM's, and those of every host that answers.</summary>
+    static async Task<IReadOnlyList<TaskReply>> ListAsync(NodeClient node)
+    {
+        var leading = await node.TasksAsync();
+        var ofGuests = await Task.WhenAll((await node.HostsAsync()).Where(host => host is { State: "live" or "unknown", HostId: > 0, Url.Length: > 0 }).Select(async host =>
+        {
+            await using var there = TokenClient.OfUser(node.Address, HostPatience);
+            try
+            {
+                return await (await there.OnAsync($"{host.HostId}")).GuestTasksAsync();
+            }
+            catch (Refusal)
+            {
+                // It is older, or away.
+                return [];
+            }
+        }));
+        return [.. leading, .. ofGuests.SelectMany(some => some)];
+    }
 
     static Command Verb(string name, string what, Argument[] arguments, Func<NodeClient, ParseResult, CancellationToken, Task<int>> act)
     {
@@ -49,7 +71,7 @@ static class TaskVerbs
         }
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
-            await using var node = CommonOptions.NodeAt(parsed, url);
+            await using var node = await RunningGuest.AtAsync(CommonOptions.NodeAt(parsed, url), arguments is [] ? null : parsed.GetValue(task));
             return await act(node, parsed, stop);
         }));
         return command;
@@ -78,6 +100,7 @@ static class TaskVerbs
             [
                 ["task", one.Task], ["kind", one.Kind], ["volume", one.Volume], ["state", $"{one.State}, {one.Progress:P0}"],
                 .. one.Error is null ? Array.Empty<string[]>() : [["why", one.Error]],
+                .. new[] { ("guest", one.Guest?.Name), ("waits", one.Guest?.Waits), ("remark", one.Guest?.Remark) }.Where(row => !string.IsNullOrEmpty(row.Item2)).Select(row => new[] { row.Item1, row.Item2! }),
             ]);
         }
         return one.State is "failed" or "cancelled" ? 1 : 0;

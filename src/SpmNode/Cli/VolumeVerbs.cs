@@ -23,7 +23,7 @@ static partial class VolumeVerbs
     public static Command Create()
     {
         var command = Verbs();
-        foreach (var transfer in TransferVerbs.Create().Append(MoveVerb.Create()))
+        foreach (var transfer in TransferVerbs.Create().Append(MoveVerb.Create()).Concat(BackupVerbs.Create()))
         {
             command.Add(transfer);
         }
@@ -61,9 +61,9 @@ static partial class VolumeVerbs
         Change("rename", "Give a volume another alias.", [newAlias], parsed => new VolumeChange.Describe(parsed.GetValue(newAlias)!),
             volume => $"{volume.Volume} is called '{volume.Alias}'"),
         Change("merge", "Write a volume into its parent and delete it.", [], parsed => new VolumeChange.Merge { Request = Request(parsed) },
-            volume => volume.State == "merged" ? $"{volume.Volume} is merged" : $"merged into {Called(volume)}"),
+            volume => volume.State == "merged" ? $"{volume.Volume} is merged" : $"merged into {Called(volume)}", MergeVerbs.Options),
         Change("collapse", "Write a volume and its parents into the first one of the chain; one that was made with --now gets all of its template.", [], parsed => new VolumeChange.Collapse { Request = Request(parsed) },
-            volume => volume.Parent is not null ? $"{Called(volume)} does not need its template any more" : $"collapsed into {Called(volume)}"),
+            volume => volume.Parent is not null ? $"{Called(volume)} does not need its template any more" : $"collapsed into {Called(volume)}", MergeVerbs.Options),
         Set(),
     };
 
@@ -73,20 +73,21 @@ static partial class VolumeVerbs
     static readonly Option<int?> generation = new("--generation") { Description = "refuse the change unless the volume has this generation, which grows by one with it" };
     static readonly Argument<string> newAlias = new("alias") { Description = "a name for people" };
 
-    static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read, Func<VolumeReply, string> say) =>
-        Verb(name, what, [reference, .. more], writes: true, parsed => read(parsed) with { ExpectedGeneration = parsed.GetValue(generation) }, async (pool, parsed, change) =>
+    static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read, Func<VolumeReply, string> say, params Option[] options) =>
+        Verb(name, what, [reference, .. more], writes: true, parsed => read(parsed) with { ExpectedGeneration = parsed.GetValue(generation) }, async (pool, parsed, change, stop) =>
         {
-            var volume = await TerminalProgress.RunAsync(
-                "merging", parsed.GetValue(json) || !change.IsMerge, progress => pool.AskAsync(change with { Volume = parsed.GetValue(reference)! }, progress));
+            change = change with { Volume = parsed.GetValue(reference)! };
+            var volume = await (change.IsMerge ? MergeVerbs.RunAsync(pool, parsed, change, parsed.GetValue(json), stop) : pool.AskAsync(change));
             Say(parsed, volume, say(volume));
             WarnOfNamesakes(volume);
-        }, generation);
+        }, [generation, .. options]);
 
     static Command Resize() => Verb(
-        "resize", "Make the disk of a thin volume larger.", [reference, newSize], writes: true, parsed => Sizes.ParseChange(parsed.GetValue(newSize)!), async (pool, parsed, size) =>
+        "resize", "Make the disk of a thin volume larger.", [reference, newSize], writes: true, parsed => Sizes.ParseChange(parsed.GetValue(newSize)!), async (pool, parsed, size, stop) =>
         {
             var (volume, bytes) = await SettleAsync(pool, parsed, size, now => now.VirtualSizeBytes);
-            var changed = await pool.AskAsync(new VolumeChange.Resize(bytes) { Volume = volume, ExpectedGeneration = parsed.GetValue(generation) });
+            var changed = await RunningGuest.TryChangeAsync((pool as NodeClient)?.Address, new GuestWork.Resize(bytes, parsed.GetValue(generation)) { Disks = [volume] }, parsed.GetValue(json), stop)
+                ?? await pool.AskAsync(new VolumeChange.Resize(bytes) { Volume = volume, ExpectedGeneration = parsed.GetValue(generation) });
             Say(parsed, changed, $"the disk of {Called(changed)} has {SizeText.Format(changed.VirtualSizeBytes)}");
         }, generation);
 

@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Api;
+using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.SpmNode.Cluster;
 
@@ -81,7 +82,7 @@ sealed class NodeClient : IStoragePool
     {
         var asked = Stopwatch.GetTimestamp();
         var reply = await SendAsync<TaskReply>(
-            HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"v1/tasks/{Uri.EscapeDataString(task)}?wait={wait.TotalSeconds:0.###}"));
+            HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"{TaskPath(task)}?wait={wait.TotalSeconds:0.###}"));
         var left = wait - Stopwatch.GetElapsedTime(asked);
         if (!reply.HasEnded && left > TimeSpan.Zero)
         {
@@ -91,7 +92,7 @@ sealed class NodeClient : IStoragePool
         return reply;
     }
 
-    public Task<TaskReply> CancelTaskAsync(string task) => SendAsync<TaskReply>(HttpMethod.Delete, "v1/tasks/" + Uri.EscapeDataString(task));
+    public Task<TaskReply> CancelTaskAsync(string task) => SendAsync<TaskReply>(HttpMethod.Delete, TaskPath(task));
 
     /// <summary>Cancels it and waits for its end, if anybody is there to be told.</summary>
     public async Task EndTaskAsync(string task)
@@ -156,6 +157,16 @@ sealed class NodeClient : IStoragePool
     public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>
         SendAsync<VolumeReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/deactivate{(force ? "?force=true" : "")}");
 
+    public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => SendAsync<ActivateVolumeReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/migrate-prepare");
+
+    public Task<TaskReply> BeginAsync(GuestWork work) => SendAsync<TaskReply>(HttpMethod.Post, "v1/guest-tasks", work with { Id = work.Id ?? Guid.NewGuid() });
+
+    public Task<IReadOnlyList<TaskReply>> GuestTasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/guest-tasks");
+
+    public Task<TaskReply> FinishBackupAsync(string task) => SendAsync<TaskReply>(HttpMethod.Post, $"v1/guest-tasks/{Uri.EscapeDataString(task)}/finish");
+
+    public Task<PeerReply> AskPeerAsync(PeerStep step) => SendAsync<PeerReply>(HttpMethod.Post, "v1/peer-steps", step);
+
     public Task<IReadOnlyList<GuestReply>> GuestsAsync() => SendAsync<IReadOnlyList<GuestReply>>(HttpMethod.Get, "v1/guests");
 
     public Task<GuestReply> WatchGuestAsync(WatchGuestRequest request) => SendAsync<GuestReply>(HttpMethod.Post, "v1/guests", request);
@@ -187,6 +198,8 @@ sealed class NodeClient : IStoragePool
         calls.Dispose();
         return ValueTask.CompletedTask;
     }
+
+    static string TaskPath(string task) => $"v1/{(LiveMark.TryParseTask(task, out _, out _) ? "guest-tasks" : "tasks")}/{Uri.EscapeDataString(task)}";
 
     static string Transfer(string transfer) => "v1/transfers/" + Uri.EscapeDataString(transfer);
 

@@ -9,6 +9,7 @@ using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Events;
 using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.SpmNode.Metrics;
 using OvirtSpm.SpmNode.Node;
 using OvirtSpm.SpmNode.People;
@@ -50,8 +51,14 @@ static class NodeComposition
         node.SleepWatch = Sleep(options, ground, node.Sleep, log);
         metrics.Readings = () => Read(node);
         node.People = KeepAuthority(options, ground, node, peers.Members, address, log);
+        var hooks = HostHooks.OfShared((ground as FileDomain)?.Path, log.Warn);
+        var live = new LiveHost(
+            membership, parts.Volumes.Layers, () => parts.Volumes.Active, parts.Guests, () => answering!, node.Leader,
+            new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log);
+        var tasks = new GuestTasks(live, hooks, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
+        node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
         verbs = answering = new NodeService(node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
-            HostHooks.OfShared((ground as FileDomain)?.Path, log.Warn));
+            hooks) { GuestTasks = tasks };
         guard = parts.Guard();
         return node;
     }

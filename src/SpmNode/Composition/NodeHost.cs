@@ -74,7 +74,7 @@ static class NodeHost
         var node = NodeComposition.CreateNode(options, domain, storage.Kind, address, metrics, log, out var verbs, out var guard, page);
         using var guarding = guard;
         using var life = new NodeLife(
-            () => Announce(options, domain, address, listener, log), ending => node.RunAsync(service.Ready, ending),
+            () => Announce(options, domain, address, listener, log), ending => RunAsync(node, service.Ready, ending),
             [
                 ended => node.Paths?.RunAsync(ended) ?? Task.CompletedTask, ended => node.SleepWatch?.RunAsync(ended) ?? Task.CompletedTask,
                 ended => node.Messages?.RunAsync(ended) ?? Task.CompletedTask, ended => node.People?.RunAsync(ended) ?? Task.CompletedTask, ended => service.RunAsync(verbs, ended), StartupMemory.GiveBackAsync,
@@ -94,6 +94,13 @@ static class NodeHost
             File.Delete(Path.Combine(options.State, "url"));
         }
         return 0;
+    }
+
+    /// <remarks>Work on guests stops first, and is not waited for: it must not take the closed volumes of an ending node for those of an ended guest.</remarks>
+    static Task RunAsync(HostNode node, Action ready, CancellationToken ending)
+    {
+        _ = node.LiveWork?.RunAsync(ending);
+        return node.RunAsync(ready, ending);
     }
 
     static ApiDoors Doors(NodeOptions options, NodeAddress address, Socket? local, HostNode node, IForwarder? forwarder, OtherHosts? others) => new(

@@ -41,7 +41,7 @@ static class VolumeGroupParts
             domain, membership, maps, way.Server(node.GuestGroup), volume => growth.ForHeldWrites(volume, size => guests!.Grew(new VolumeKey(domain.Uuid, volume), size)),
             node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log) { Mapped = mapped };
         guests = new GuestService(
-            path => new UnixQmpTransport(path), path => activator.FindBySocket(path) is { } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
+            path => new UnixQmpTransport(path), path => activator.FindBySocket(path) is { ReadOnly: false } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
             growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, ThisHost.BootClock, new MonitorInstruments(metrics.Meter), log)
         {
             Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history,

@@ -35,6 +35,15 @@ sealed class GuestService(
 
     public IReadOnlyList<GuestReply> Guests() => [.. guests.Values.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)];
 
+    /// <summary>For whoever gives them orders.</summary>
+    public IReadOnlyList<(WatchGuestRequest Asked, GuestWatch Watch)> Watches()
+    {
+        lock (guests)
+        {
+            return [.. Kept().Join(guests.Values, asked => asked.Name, guest => guest.Name, (asked, guest) => (asked, guest.Watch))];
+        }
+    }
+
     /// <summary>Those that stand because I/O on a disk of this pool failed.</summary>
     public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.StandsOnError).Select(guest => guest.Describe());
 
@@ -160,10 +169,14 @@ sealed class GuestService(
         {
             throw Refusal.Conflict($"a guest '{name}' is watched at {known.Qmp} already. Give this one another name.");
         }
+        if (request.Agent is { } agent && !Path.IsPathRooted(agent))
+        {
+            throw Refusal.Invalid($"'{agent}' is not the full path of the guest agent's socket.");
+        }
         var pauses = ResumeBehaviors.Policy(request, Before(name, request.Qmp));
         var guest = guests.GetOrAdd(name, _ => Start(name, request.Qmp, pauses));
         known?.Watch.Use(pauses);
-        return (guest, ResumeBehaviors.Request(request.Qmp, name, pauses));
+        return (guest, ResumeBehaviors.Request(request.Qmp, name, pauses) with { Agent = request.Agent ?? Kept().Find(other => other.Name == name)?.Agent });
     }
 
     /// <summary>What was asked for last: a guest's loop may not have got to it yet, and one of an earlier life may have no loop yet.</summary>

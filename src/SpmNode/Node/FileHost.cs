@@ -9,6 +9,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
 using OvirtSpm.Leases;
 using OvirtSpm.SpmNode.Guests;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.SpmNode.Node;
@@ -20,6 +21,8 @@ sealed class FileHost(
     FileTakeover takeover, TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
 {
     public PoolCounters Counters => counters;
+
+    public ILiveVolumes Layers => new FileLayers(domain, activator, this);
 
     public RequestHandlers Reading => field ??= ShareReader.HandlersOf(() => FileStorage.OpenAsync(domain.Share), () => Task.FromResult(domain), new EventView(new EventArea(domain)));
 
@@ -71,11 +74,16 @@ sealed class FileHost(
 
     public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
 
-    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive)
+    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
+        Describe(await activator.ActivateAsync(reference, readOnly, exclusive), readOnly);
+
+    public DiskLayer Layer(ActiveFile there, bool readOnly) =>
+        new(there.Volume, activator.PathOf(there.File), IsDevice: false, there.File.Info.Slot!.Format == VolumeFormat.Raw, readOnly) { IsFile = true };
+
+    /// <param name="readOnly">How its guest opens it.</param>
+    public ActivateVolumeReply Describe(IReadOnlyList<ActiveFile> chain, bool readOnly)
     {
-        var chain = await activator.ActivateAsync(reference, readOnly, exclusive);
-        DiskLayer[] disk = [.. chain.Select((there, depth) => new DiskLayer(
-            there.Volume, activator.PathOf(there.File), IsDevice: false, there.File.Info.Slot!.Format == VolumeFormat.Raw, depth > 0 || there.ReadOnly) { IsFile = true })];
+        DiskLayer[] disk = [.. chain.Select((there, depth) => Layer(there, depth > 0 || readOnly))];
         var (leaf, options) = (chain[0], QemuDisk.BlockDevices(disk));
         var path = disk[0].Path.Replace(",", ",,", StringComparison.Ordinal);
         return new ActivateVolumeReply(

@@ -8,6 +8,7 @@ using OvirtSpm.Leases;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Events;
 using OvirtSpm.SpmNode.Guests;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.SpmNode.People;
 using OvirtSpm.SpmNode.Roles;
 
@@ -83,6 +84,12 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
     /// <summary>Null where nobody looks after the paths to the storage.</summary>
     public PathWatch? Paths { get; init; }
 
+    /// <summary>Null where no work is done on running guests.</summary>
+    public TaskRecovery? LiveWork { get; set; }
+
+    /// <summary>The guests of a former life are watched again.</summary>
+    public bool HasGuests { get; private set; }
+
     public ILogger Log => log;
 
     public TimeProvider Clock => clock;
@@ -152,6 +159,7 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
         await membership.RefreshRecordsAsync();
         await volumes.RestoreAsync();
         guests.Restore();
+        HasGuests = true;
         var first = true;
         log.Say($"taking host id {membership.Identity.HostId}: {membership.Ground.Timing.JoinFree.TotalSeconds:0} s; up to {membership.Ground.Timing.JoinHeld.TotalSeconds:0} s when another node left it behind");
         var moves = new MoveWatch(membership, volumes, clock, () => role?.Term is not null);

@@ -1,6 +1,7 @@
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Live;
 
 namespace OvirtSpm.SpmNode.Node;
 
@@ -8,6 +9,8 @@ namespace OvirtSpm.SpmNode.Node;
 interface IHostedPool : ITakeover
 {
     PoolCounters Counters { get; }
+
+    ILiveVolumes Layers { get; }
 
     /// <summary>What this host answers by reading the storage, without the SPM.</summary>
     RequestHandlers Reading { get; }

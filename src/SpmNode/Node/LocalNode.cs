@@ -7,6 +7,7 @@ using OvirtSpm.LocalPool;
 using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Guests;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.SpmNode.Tasks;
 using OvirtSpm.Volumes.Sizes;
 
@@ -95,6 +96,7 @@ sealed class LocalNode : INodeService
     {
         EventsRequest asked => (TReply)history.Answer(asked),
         ITaskRequest { IsLong: true } work => await tasks.EndOfAsync<TReply>(tasks.Begin(work)),
+        VolumeChange.Resize asked => (TReply)(object)await ResizeAsync(asked, stop),
         _ => await hooked.AskAsync(request, progress, stop),
     };
 
@@ -134,6 +136,17 @@ sealed class LocalNode : INodeService
     public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult<string?>(null);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    async Task<VolumeReply> ResizeAsync(VolumeChange.Resize asked, CancellationToken stop)
+    {
+        var volume = await hooked.AskAsync(asked, null, stop);
+        if (active.FirstOrDefault(one => one.Volume == volume.Volume) is { } open)
+        {
+            await LookAsync();
+            await LocalResize.TellAsync(guests, Guid.Parse(volume.Volume), open.Socket, volume.VirtualSizeBytes);
+        }
+        return volume;
+    }
 
     static bool IsActive(VolumeReply volume) => volume.ActiveOn.Count > 0;
 

@@ -48,6 +48,8 @@ sealed class NodeService : INodeService
 
     public ITaskService Tasks => tasks;
 
+    public IGuestTasks? GuestTasks { get; init; }
+
     public IDiskTransfers Transfers { get; }
 
     public IPoolHistory History => node.History;
@@ -108,8 +110,11 @@ sealed class NodeService : INodeService
         _ => await Leading().AskAsync(request, progress, stop),
     };
 
-    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false) =>
-        hooks.ActivateAsync(reference, this, IsActive, () => node.Volumes.ActivateAsync(reference, readOnly, exclusive), CancellationToken.None);
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
+    {
+        Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
+        return hooks.ActivateAsync(reference, this, IsActive, () => node.LiveWork?.ActivateAsync(OnceAsync) ?? OnceAsync(), CancellationToken.None);
+    }
 
     public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>
         hooks.DeactivateAsync(reference, this, IsActive, () => node.Volumes.DeactivateAsync(reference, force), CancellationToken.None);

@@ -10,6 +10,7 @@ using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 using OvirtSpm.SpmNode.Guests;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.Volumes.SpmVolume;
 using OvirtSpm.Volumes.Volume;
 
@@ -31,6 +32,8 @@ sealed class VolumeGroupHost(
     public GuestService Guests => guests;
 
     public PoolCounters Counters => counters;
+
+    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains);
 
     public RequestHandlers Reading => field ??= LunReader.HandlersOf(() => LunReader.ViewAsync(domain), () => Task.FromResult(domain), () => domain.Lun)
         .On((GetVolumeRequest asked) => GetVolumeAsync(asked.Volume));

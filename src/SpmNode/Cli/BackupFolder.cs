@@ -1,0 +1,120 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Backups;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Foreign;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <param name="ReadBytes">Of the disk.</param>
+sealed record BackupReply(string Volume, string? Alias, string Checkpoint, string? Since, string File, long SizeBytes, long ReadBytes);
+
+/// <summary>The directory of one checkpoint. Its files get their names when the node has confirmed that they hold one moment.</summary>
+sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
+{
+    /// <summary>So long a backup outlives a command that was killed.</summary>
+    const int IdleSeconds = 30;
+
+    readonly string path = Directory.CreateDirectory(Path.Combine(directory, work.Checkpoint), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
+    readonly DateTimeOffset taken = DateTimeOffset.UtcNow;
+    readonly List<ExportTarget> targets = [];
+    readonly List<(ExportTarget Target, BackupManifest Manifest, BackupReply Reply)> written = [];
+
+    public async Task<IReadOnlyList<BackupReply>> FillAsync(string url, string? on, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds }, on);
+        await (running is null ? CopyStoppedAsync(url, progress, stop) : CopyRunningAsync(running, progress, stop));
+        foreach (var (target, manifest, _) in written)
+        {
+            manifest.Write(BackupManifest.PathOf(target.Publish()));
+        }
+        return [.. written.Select(one => one.Reply)];
+    }
+
+    public void Dispose()
+    {
+        targets.ForEach(target => target.Dispose());
+        if (!Directory.EnumerateFileSystemEntries(path).Any())
+        {
+            Directory.Delete(path);
+        }
+    }
+
+    async Task CopyRunningAsync(RunningGuest running, IProgress<double> progress, CancellationToken stop)
+    {
+        var task = await running.FollowAsync(now => now.Guest?.Exports is not null, progress, stop);
+        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        // Being asked for keeps it alive.
+        var following = running.FollowAsync(_ => false, null, giveUp.Token);
+        try
+        {
+            foreach (var export in task.Guest!.Exports!)
+            {
+                await AddAsync(export, task.Task, file => File.Exists(export.Socket) ? BackupCopy.WriteAsync(export, file, progress, stop)
+                    : throw Refusal.Conflict($"{export.Socket} is not here. Run the backup on the host of guest '{task.Guest.Name}', as root."), stop);
+            }
+            await running.Node.FinishBackupAsync(task.Task);
+        }
+        catch (Exception) when (!stop.IsCancellationRequested)
+        {
+            await giveUp.CancelAsync();
+            await Task.WhenAny(following);
+            // Where the node gave it up first, it knows why.
+            if (!following.IsFaulted)
+            {
+                throw;
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            await Task.WhenAny(following);
+            throw;
+        }
+        await following;
+    }
+
+    async Task CopyStoppedAsync(string url, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var node = TokenClient.OfUser(url);
+        await using var transfer = LunAccess.OpenRemoteTransfer(url);
+        foreach (var disk in work.Disks!)
+        {
+            var volume = await node.AskAsync(new GetVolumeRequest(disk));
+            if (work.Since is not null)
+            {
+                throw Refusal.Conflict($"only the QEMU of a watched guest knows what changed on '{disk}'. Leave --since out for a full backup.");
+            }
+            await AddAsync(new BackupExport(volume.Volume, volume.Image, volume.Alias, volume.VirtualSizeBytes, "", null, null), $"{Guid.NewGuid()}", async file =>
+            {
+                await transfer.ExportAsync(volume.Volume, file, DiskFormat.Qcow2, progress, stop);
+                return new FileInfo(file).Length;
+            }, stop);
+        }
+        await Console.Error.WriteLineAsync("spm: this backup was made without a guest's QEMU, so no later one can refer to it with --since.");
+    }
+
+    /// <param name="copy">Makes the file, and says how much it read.</param>
+    async Task AddAsync(BackupExport disk, string id, Func<string, Task<long>> copy, CancellationToken stop)
+    {
+        var name = string.Concat((disk.Alias ?? "disk").Take(60).Select(c => char.IsLetterOrDigit(c) || c is '-' ? c : '_'));
+        var image = Guid.Parse(disk.Image).ToString()[..8];
+        var file = Path.Combine(path, $"{name}-{image}.qcow2");
+        if (File.Exists(BackupManifest.PathOf(file)) || written.Exists(one => one.Reply.File == file))
+        {
+            throw Refusal.Conflict($"the backup {file} exists. Choose another checkpoint or directory.");
+        }
+        var before = Path.Combine(directory, work.Since ?? "");
+        if (disk.Base is not null && !(Directory.Exists(before) && Directory.GetFiles(before, $"*-{image}.json").Any(manifest => BackupManifest.Read(manifest).Id == disk.Base)))
+        {
+            // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
+            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {before} does not have the backup that this one continues. Without that one it cannot be restored."));
+        }
+        targets.Add(ExportTarget.At(file, replace: true));
+        var read = await copy(targets[^1].Path);
+        written.Add((
+            targets[^1],
+            new BackupManifest(BackupManifest.Current, id, work.Checkpoint, disk.Base, work.Since, disk.Image, disk.Alias, disk.SizeBytes, taken, await BackupManifest.HashAsync(targets[^1].Path, stop)),
+            new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, work.Since, file, disk.SizeBytes, read)));
+    }
+}

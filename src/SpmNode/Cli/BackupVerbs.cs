@@ -1,0 +1,100 @@
+using System.CommandLine;
+using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Live;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Backups;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.Volumes.Sizes;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm volume backup</c> and <c>restore</c>.</summary>
+static class BackupVerbs
+{
+    static readonly Option<string> url = CommonOptions.Url();
+    static readonly Option<bool> json = CommonOptions.Json();
+
+    public static IEnumerable<Command> Create() => [Backup(), Restore()];
+
+    static Command Backup()
+    {
+        var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.ZeroOrMore };
+        var to = new Option<string>("--to") { Description = "write the backup into DIRECTORY/CHECKPOINT; type this on the guest's host" };
+        var serve = new Option<bool>("--serve") { Description = "offer the backup over NBD instead, until 'spm task finish' or 'spm task cancel'" };
+        var checkpoint = new Option<string>("--checkpoint") { Description = "a name for this moment; date and time in UTC by default" };
+        var since = new Option<string>("--since") { Description = "only what changed since this checkpoint" };
+        var socket = new Option<string>("--socket") { Description = "where QEMU's NBD server listens, if another program has started it" };
+        var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
+        var command = new Command("backup", "Copy one moment of disks while their guest runs: all of them, or what changed.") { disks, guest, to, serve, checkpoint, since, quiesce, socket, on, url, json };
+        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        {
+            var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.NameOfNow(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
+            {
+                Disks = parsed.GetValue(disks) ?? [], Guest = parsed.GetValue(guest),
+            };
+            if (string.IsNullOrEmpty(parsed.GetValue(to)) != parsed.GetValue(serve) || work is { Disks: [], Guest: null })
+            {
+                throw Refusal.Invalid("name disks or give --guest, and give either --to or --serve.");
+            }
+            await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
+            return 0;
+        }));
+        return command;
+    }
+
+    static async Task ServeAsync(ParseResult parsed, GuestWork.Backup work, string? on, CancellationToken stop)
+    {
+        await using var running = await RunningGuest.TryBeginAsync(CommonOptions.UrlOf(parsed, url), work, on)
+            ?? throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Give --to.");
+        var task = await running.FollowAsync(now => now.Guest?.Exports is not null, null, stop);
+        if (parsed.GetValue(json))
+        {
+            Output.WriteJson(task);
+            return;
+        }
+        Output.WriteTable(["DISK", "URI", "CHANGES"], task.Guest!.Exports!.Select(one => new[] { one.Alias ?? one.Volume, $"nbd+unix:///{one.Volume}?socket={one.Socket}", one.Context ?? "" }));
+        Console.Out.WriteLine($"When all is read: spm task finish {task.Task}");
+    }
+
+    static async Task WriteAsync(ParseResult parsed, GuestWork.Backup work, string directory, string? on, CancellationToken stop)
+    {
+        using var folder = new BackupFolder(directory, work);
+        var files = await TerminalProgress.RunAsync("backup", parsed.GetValue(json), progress => folder.FillAsync(CommonOptions.UrlOf(parsed, url), on, progress, stop));
+        if (parsed.GetValue(json))
+        {
+            Output.WriteJson(files);
+            return;
+        }
+        Output.WriteTable(["CHECKPOINT", "SINCE", "READ", "FILE"], files.Select(one => new[] { one.Checkpoint, one.Since ?? "–", SizeText.Format(one.ReadBytes), one.File }));
+    }
+
+    static Command Restore()
+    {
+        var backups = new Argument<string[]>("backup") { Description = "DIRECTORY/CHECKPOINT of a full backup, then of each increment in order", Arity = ArgumentArity.OneOrMore };
+        var disk = new Option<string>("--disk") { Description = "which disk, where the backup has several" };
+        var alias = new Option<string>("--alias", "--name") { Description = "a name for the new volume" };
+        var (become, lun, sectorSize, wait) = (VolumeVerbs.FormatOption("--as"), CommonOptions.Lun(), CommonOptions.SectorSize(), CommonOptions.Wait());
+        var command = new Command("restore", "Make a new volume from a backup on this host.") { backups, disk, alias, become, lun, url, sectorSize, wait, json };
+        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        {
+            var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), stop);
+            using var content = new LayeredDisk();
+            foreach (var (file, _) in set)
+            {
+                await content.AddAsync(file, LunAccess.OpenImage(file));
+            }
+            var (path, address) = CommonOptions.Target(parsed, lun, url);
+            await using var pool = path is null ? LunAccess.OpenRemoteTransfer(address!) : LunAccess.OpenOfflineTransfer(path, parsed.GetValue(wait), parsed.GetValue(sectorSize));
+            var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, parsed.GetValue(become)!, parsed.GetValue(alias), Request: new RequestIds(0, Guid.NewGuid()).Next());
+            var source = new ImageSource(set[^1].File, DiskFormat.Raw, content, content.SizeBytes);
+            var volume = await TerminalProgress.RunAsync("restoring", parsed.GetValue(json), progress => pool.ImportAsync(request, source, progress, stop));
+            VolumeVerbs.PrintOne(volume, parsed.GetValue(json));
+            VolumeVerbs.WarnOfNamesakes(volume);
+            return 0;
+        }));
+        return command;
+    }
+}

@@ -1,0 +1,35 @@
+using System.CommandLine;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Terminal;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm volume merge</c> and <c>collapse</c>: by the guest's QEMU while one runs, else by the SPM.</summary>
+static class MergeVerbs
+{
+    static readonly Option<bool> pull = Pull();
+    static readonly Option<string> speed = RunningGuest.Speed();
+
+    public static Option[] Options => [pull, speed];
+
+    public static Refusal PullNeedsGuest => Refusal.Conflict("--pull is done by the QEMU of a running guest. Leave it out; 'spm volume create --from' makes a copy without parents.");
+
+    public static Option<bool> Pull() => new("--pull") { Description = "while a guest runs: write the lower volume into the upper one instead; also from a template, which stays" };
+
+    public static async Task<VolumeReply> RunAsync(IStoragePool pool, ParseResult parsed, VolumeChange change, bool asJson, CancellationToken stop)
+    {
+        var work = new GuestWork.Merge(null, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed), change.ExpectedGeneration) { Disks = [change.Volume] };
+        var url = (pool as NodeClient)?.Address;
+        if (await RunningGuest.TryChangeAsync(url, work, asJson, stop) is not { } merged)
+        {
+            return work.Pull ? throw PullNeedsGuest : await TerminalProgress.RunAsync("merging", asJson, progress => pool.AskAsync(change, progress));
+        }
+        while (change is VolumeChange.Collapse && merged.Parent is not null)
+        {
+            merged = await RunningGuest.TryChangeAsync(url, work with { Disks = [merged.Volume], ExpectedGeneration = null }, asJson, stop)
+                ?? throw Refusal.Conflict($"the guest ended between two merges. 'spm volume collapse {merged.Volume}' does the rest.");
+        }
+        return merged;
+    }
+}

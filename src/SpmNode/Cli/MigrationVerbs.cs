@@ -1,0 +1,79 @@
+using System.CommandLine;
+using System.Diagnostics;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Terminal;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm guest migrate…</c>: all asked of the host that the guest comes to.</summary>
+static class MigrationVerbs
+{
+    static readonly TimeSpan QemuPatience = TimeSpan.FromSeconds(60);
+
+    static readonly Option<string> url = CommonOptions.Url();
+    static readonly Option<string> on = CommonOptions.On();
+    static readonly Option<bool> json = CommonOptions.Json();
+
+    public static Command Prepare()
+    {
+        var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.OneOrMore };
+        var print = ActivationVerbs.Print();
+        var command = new Command("migrate-prepare", "Activate disks that another host still writes, and print the options for the QEMU that is to take their guest over.") { disks, print, on, url, json };
+        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        {
+            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+            List<ActivateVolumeReply> active = [];
+            foreach (var disk in parsed.GetValue(disks)!)
+            {
+                active.Add(await node.PrepareMigrationAsync(disk));
+            }
+            VolumeVerbs.Say(parsed.GetValue(json), active, string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
+            return 0;
+        }));
+        return command;
+    }
+
+    public static Command Migrate() => Verb(
+        "migrate", "Bring a running guest from another host into a QEMU that waits here with '-incoming defer'. The former QEMU ends.",
+        new("--via") { Description = "where this QEMU is to listen for the other one: tcp:HOST:PORT", Required = true });
+
+    public static Command Settle() => Verb("migrate-settle", "Wait for the end of a migration that another program runs, and take the guest's disks over.", null);
+
+    static Command Verb(string verb, string what, Option<string>? via)
+    {
+        var qmp = new Option<string>("--qmp") { Description = "full path of the new QEMU's QMP socket; the node watches it from now on", Required = true };
+        var name = new Option<string>("--name") { Description = "a name for people" };
+        var command = new Command(verb, what) { qmp, name, on, url, json };
+        if (via is not null)
+        {
+            command.Add(via);
+        }
+        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        {
+            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+            var guest = await node.WatchGuestAsync(new WatchGuestRequest(parsed.GetValue(qmp)!, parsed.GetValue(name)));
+            var work = new GuestWork.Migrate(via is null ? null : parsed.GetValue(via)) { Guest = guest.Name };
+            var running = new RunningGuest(node, await BeginAsync(node, work, stop));
+            var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
+            VolumeVerbs.Say(parsed.GetValue(json), done, PlainText.Line($"guest '{guest.Name}' has its disks on this host"));
+            return 0;
+        }));
+        return command;
+    }
+
+    /// <summary>A manager starts the new QEMU itself, as a part of the migration.</summary>
+    static async Task<TaskReply> BeginAsync(NodeClient node, GuestWork.Migrate work, CancellationToken stop)
+    {
+        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(100, stop))
+        {
+            try
+            {
+                return await node.BeginAsync(work);
+            }
+            catch (Refusal early) when (early.Reason == GuestWork.NoGuest && work.Via is null && Stopwatch.GetElapsedTime(began) < QemuPatience)
+            {
+            }
+        }
+    }
+}

@@ -1,0 +1,132 @@
+using System.CommandLine;
+using System.Diagnostics;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Volume;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>A task on a running guest, as a command begins and follows it.</summary>
+sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
+{
+    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(300), SilenceLimit = TimeSpan.FromMinutes(5);
+
+    public NodeClient Node => node;
+
+    public TaskReply Now => task;
+
+    public static Option<string> Guest() => new("--guest") { Description = "all disks that this watched guest writes in the pool" };
+
+    public static Option<string> Speed() => new("--speed") { Description = "while a guest runs: copy at most so much a second, e.g. 100M" };
+
+    public static Option<string> Quiesce() => new Option<string>("--quiesce")
+    {
+        Description = "freeze the guest's file systems for that moment, through its agent: off, try, or must", DefaultValueFactory = _ => "try",
+    }.AcceptOnlyFromAmong("off", "try", "must");
+
+    public static long SpeedOf(ParseResult parsed, Option<string> speed) => parsed.GetValue(speed) is { } typed ? Sizes.Parse(typed) : 0;
+
+    /// <summary>At the host that has the first disk; of a guest by its name, at <paramref name="on"/>.</summary>
+    /// <param name="url">Null where the command works without a node.</param>
+    /// <returns>Null when no watched guest runs on the disk: the SPM does the work then, or says who uses it.</returns>
+    public static async Task<RunningGuest?> TryBeginAsync(string? url, GuestWork work, string? on = null)
+    {
+        if (url is null)
+        {
+            return work.Guest is null ? null : throw Refusal.Invalid("only its node knows a guest: leave --domain out, or name the disks.");
+        }
+        var host = work is { Guest: null, Disks: [var disk, ..] } ? await AtWriterAsync(url, disk) : await TokenClient.OfUser(url).OnAsync(on);
+        try
+        {
+            return host is null ? null : new RunningGuest(host, await host.BeginAsync(work));
+        }
+        catch (Refusal none) when (work.Guest is null && (none.Reason == GuestWork.NoGuest || none.IsUnknownThere))
+        {
+            await host!.DisposeAsync();
+            Failures.AdviseOnConflict("If a guest runs on it, 'spm guest watch' on that host makes this possible without stopping the guest.");
+            return null;
+        }
+    }
+
+    /// <inheritdoc cref="TryBeginAsync"/>
+    public static async Task<TaskReply?> TryRunAsync(string? url, GuestWork work, bool asJson, CancellationToken stop, string? on = null)
+    {
+        await using var running = await TryBeginAsync(url, work, on);
+        return running is null ? null : await TerminalProgress.RunAsync(work.Kind, asJson, progress => running.FollowAsync(_ => false, progress, stop));
+    }
+
+    /// <summary>For commands that answer with a volume.</summary>
+    public static async Task<VolumeReply?> TryChangeAsync(string? url, GuestWork work, bool asJson, CancellationToken stop) =>
+        await TryRunAsync(url, work, asJson, stop) is not { } done ? null
+        : done.Result ?? throw Refusal.Unknown($"task {done.Task} is done, but its volume could not be read afterwards. 'spm volume list' shows it.");
+
+    /// <summary>The node that has a task: a guest's begins with the id of its host.</summary>
+    public static Task<NodeClient> AtAsync(NodeClient asked, string? id) => asked.OnAsync(LiveMark.TryParseTask(id, out var host, out _) ? $"{host}" : null);
+
+    /// <summary>Until it is done or has come so far, over restarts of its node, too.</summary>
+    /// <param name="stop">Cancels the task, and waits for its end.</param>
+    public async Task<TaskReply> FollowAsync(Func<TaskReply, bool> enough, IProgress<double>? progress, CancellationToken stop)
+    {
+        string? said = null;
+        for (var heard = Stopwatch.GetTimestamp(); !task.HasEnded && !enough(task);)
+        {
+            string? waits;
+            try
+            {
+                task = stop.IsCancellationRequested && task.State == "running" ? await node.CancelTaskAsync(task.Task) : await node.TaskAsync(task.Task, LookInterval);
+                (waits, heard) = (task.Guest?.Waits, Stopwatch.GetTimestamp());
+                progress?.Report(task.Progress);
+            }
+            catch (Refusal gone) when (gone.Code == RefusalCode.Unavailable && Stopwatch.GetElapsedTime(heard) < SilenceLimit)
+            {
+                waits = "the guest's node does not answer. It goes on with the task when it is back.";
+                await Task.Delay(LookInterval, stop);
+            }
+            catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
+            {
+                throw Refusal.Unknown($"{lost.Message} 'spm volume list' shows what became of it.");
+            }
+            if (waits is not null && waits != said)
+            {
+                (progress as IWaitProgress)?.Waits($"task {task.Task} waits: {said = waits}");
+            }
+        }
+        return Judged();
+    }
+
+    public ValueTask DisposeAsync() => node.DisposeAsync();
+
+    TaskReply Judged()
+    {
+        var remark = task.Guest?.Remark;
+        if (task.State is "cancelled" or "failed")
+        {
+            throw task.Error is null ? new WorkCancelledException($"task {task.Task} was cancelled. {remark}".TrimEnd())
+                : new Refusal(Enum.TryParse<RefusalCode>(task.Code, out var code) ? code : RefusalCode.Unavailable, $"{task.Error} {remark}".TrimEnd());
+        }
+        if (task.HasEnded && remark is not null)
+        {
+            Console.Error.WriteLine($"spm: {PlainText.Line(remark)}");
+        }
+        return task;
+    }
+
+    static async Task<NodeClient?> AtWriterAsync(string url, string disk)
+    {
+        var asked = TokenClient.OfUser(url);
+        try
+        {
+            if ((await asked.AskAsync(new ListSnapshotsRequest(disk))).Host is { } host)
+            {
+                return await asked.OnAsync($"{host}");
+            }
+        }
+        catch (Refusal)
+        {
+            // An older node, a host's own disk, a dead host, no such volume: the request for a stopped disk says what is to be said.
+        }
+        await asked.DisposeAsync();
+        return null;
+    }
+}

@@ -1,0 +1,124 @@
+using System.CommandLine;
+using OvirtSpm.CommonPool.Live;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Sizes;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm snapshot …</c>: the same verbs whether a guest runs or not.</summary>
+static class SnapshotVerbs
+{
+    static readonly Argument<string> disk = new("disk") { Description = "uuid, unique prefix of it, or alias" };
+    static readonly Argument<string> snapshot = new("snapshot") { Description = "as 'spm snapshot list' shows it" };
+    static readonly Option<string> lun = CommonOptions.Lun();
+    static readonly Option<string> url = CommonOptions.Url();
+    static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
+    static readonly Option<bool> wait = CommonOptions.Wait();
+    static readonly Option<bool> json = CommonOptions.Json();
+
+    public static Command Create() => new("snapshot", "Former moments of disks, also of running guests") { Take(), List(), Revert(), Delete() };
+
+    /// <summary>For whoever gives no name.</summary>
+    public static string NameOfNow() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
+
+    static Command Take()
+    {
+        var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.ZeroOrMore };
+        var name = new Option<string>("--name") { Description = "of the snapshot; date and time in UTC by default" };
+        var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
+        return Verb(new("create", "Keep one moment of disks, or of all disks of a guest.") { disks, guest, name, quiesce, on, wait }, async (parsed, stop) =>
+        {
+            var (named, called) = (parsed.GetValue(disks) ?? [], SnapshotList.Checked(parsed.GetValue(name) ?? NameOfNow(), "snapshot"));
+            if (named is [] && parsed.GetValue(guest) is null)
+            {
+                throw Refusal.Invalid("name the disks, or give --guest.");
+            }
+            var work = new GuestWork.Snapshot(called, parsed.GetValue(quiesce)!) { Disks = named, Guest = parsed.GetValue(guest) };
+            var live = await RunningGuest.TryRunAsync(Target(parsed).Url, work, parsed.GetValue(json), stop, parsed.GetValue(on));
+            var top = live is null ? await ChangeAsync(parsed, new VolumeChange.Freeze(called, named[1..]) { Volume = named[0] }) : live.Result;
+            VolumeVerbs.Say(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
+                $"took snapshot '{called}'" + (live?.Guest is { PauseMilliseconds: { } pause } told ? $"; guest '{told.Name}' waited {pause:0} ms, its file systems were {(told.Frozen == true ? "" : "not ")}frozen" : "")));
+        });
+    }
+
+    static Command List() => Verb(new("list", "List the snapshots of a disk, the newest first.") { disk }, async (parsed, _) =>
+    {
+        var found = await ReadAsync(parsed);
+        if (parsed.GetValue(json))
+        {
+            Output.WriteJson(found);
+            return;
+        }
+        Output.WriteTable(["SNAPSHOT", "TAKEN", "VIRTUAL", "ALLOCATED", "STATE", "VOLUME"], found.Snapshots.Select(one => new[]
+        {
+            one.Name, $"{one.Taken:yyyy-MM-dd HH:mm:ss} UTC", SizeText.Format(one.VirtualSizeBytes), SizeText.Format(one.AllocatedBytes), one.State, one.Volume,
+        }));
+    });
+
+    static Command Revert()
+    {
+        var yes = new Option<bool>("--yes") { Description = "do not ask" };
+        return Verb(new("revert", "Take a disk that no guest uses back to a snapshot. What was written since is lost, and so are newer snapshots.") { disk, snapshot, yes, wait }, async (parsed, _) =>
+        {
+            var (found, name) = (await ReadAsync(parsed), parsed.GetValue(snapshot)!.Trim());
+            var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
+            if (!parsed.GetValue(yes))
+            {
+                await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound($"the disk has no snapshot '{name}'. 'spm snapshot list' shows those that it has.")
+                    : PlainText.Line($"What was written since '{name}' will be lost{(newer is [] ? "" : $", and the snapshots {string.Join(", ", newer)}")}."));
+                if (!InitVerbs.Ask())
+                {
+                    throw Refusal.Conflict("nothing was changed. Give --yes to do it.");
+                }
+            }
+            VolumeVerbs.Say(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }), PlainText.Line($"the disk is back at '{name}'"));
+        });
+    }
+
+    static Command Delete()
+    {
+        var (pull, speed) = (MergeVerbs.Pull(), RunningGuest.Speed());
+        return Verb(new("delete", "Delete a snapshot by merging it with the volume above it. The disk keeps its content.") { disk, snapshot, pull, speed, wait }, async (parsed, stop) =>
+        {
+            var (volume, name) = (parsed.GetValue(disk)!, parsed.GetValue(snapshot)!);
+            var work = new GuestWork.Merge(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] };
+            var merged = await RunningGuest.TryChangeAsync(Target(parsed).Url, work, parsed.GetValue(json), stop)
+                ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(parsed, new VolumeChange.Squash(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
+            VolumeVerbs.Say(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
+        });
+    }
+
+    static Command Verb(Command command, Func<ParseResult, CancellationToken, Task> act)
+    {
+        foreach (var option in (Option[])[lun, url, sectorSize, json])
+        {
+            command.Add(option);
+        }
+        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        {
+            await act(parsed, stop);
+            return 0;
+        }));
+        return command;
+    }
+
+    static (string? Lun, string? Url) Target(ParseResult parsed) => CommonOptions.Target(parsed, lun, url);
+
+    static async Task<SnapshotsReply> ReadAsync(ParseResult parsed)
+    {
+        await using var pool = CommonOptions.OpenPool(parsed, Target(parsed), sectorSize);
+        return await pool.AskAsync(new ListSnapshotsRequest(parsed.GetValue(disk)!));
+    }
+
+    static async Task<VolumeReply> ChangeAsync(ParseResult parsed, VolumeChange change)
+    {
+        await using var pool = CommonOptions.OpenPool(parsed, Target(parsed), sectorSize, wait);
+        return await TerminalProgress.RunAsync("merging", parsed.GetValue(json) || !change.IsMerge, progress => pool.AskAsync(change, progress));
+    }
+}
+
+/// <param name="Disk">The volume that is the first disk from now on.</param>
+/// <param name="Guest">Null when none ran.</param>
+sealed record SnapshotTakenReply(string Name, VolumeReply? Disk, GuestProgress? Guest);

@@ -1,0 +1,158 @@
+using OvirtSpm.CommonPool.Live;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
+
+namespace OvirtSpm.SpmNode.Live.Flows;
+
+/// <summary>G4, at the host that a guest comes to: waits for the migration, has the other host deactivate the disks, and only then writes them.</summary>
+sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
+{
+    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10), SourceInterval = TimeSpan.FromMilliseconds(500);
+
+    long? arrivedAt;
+
+    IReadOnlyList<Guid> Disks => Work.Note.Disks;
+
+    List<Guid> Waiting => [.. Disks.Where(disk => Host.Find(disk) is not { ReadOnly: false })];
+
+    public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        if (((GuestWork.Migrate)asked).Via is not { } via)
+        {
+            if (await guest.Orders.RunStatusAsync() is not "inmigrate" and var status && (status == "postmigrate" || (await guest.Orders.MigrationAsync()).Status != "completed"))
+            {
+                throw Refusal.Conflict($"guest '{guest.Name}' is not the target of a migration: its QEMU is {status}.");
+            }
+            return;
+        }
+        // Other schemes make QEMU run programs and write files.
+        if (!via.StartsWith("tcp:", StringComparison.Ordinal))
+        {
+            throw Refusal.Invalid($"'{via}' is not an address for the migration: tcp:HOST:PORT is expected.");
+        }
+        if (await guest.Orders.RunStatusAsync() != "inmigrate")
+        {
+            throw Refusal.Conflict($"the QEMU at {guest.Asked.Qmp} does not wait for a migration. Start it with '-incoming defer'.");
+        }
+        var source = await SourceAsync() ?? throw Refusal.Conflict($"no other host has volume {Disks[0]} active for writing, so no guest can come from there.");
+        var runs = (await source.AskPeerAsync(new PeerStep.Look(Disks))).Runs;
+        // As -S: it runs only when it is told to.
+        await guest.Orders.RunAsync("stop");
+        await guest.Orders.RunAsync("migrate-set-capabilities", new { Capabilities = new[] { new { Capability = "late-block-activate", State = runs } } });
+        await guest.Orders.RunAsync("migrate-incoming", new { Uri = via });
+        Work.Keep(Work.Note with { HasStarted = true, MustContinue = runs });
+        await source.AskPeerAsync(new PeerStep.Send(Disks, via));
+    }
+
+    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    {
+        if (Work.GivesUp && !Work.Note.HasStarted && arrivedAt is null)
+        {
+            return;
+        }
+        foreach (var disk in Waiting)
+        {
+            // A node that started again knows it only as read-only.
+            await Host.Volumes.StandByAsync($"{disk}");
+        }
+        var source = await SourceAsync();
+        if (Waiting.Count > 0 && !await AwaitArrivalAsync(guest, source))
+        {
+            return;
+        }
+        if (Work.Note.MustContinue)
+        {
+            await guest.Orders.RunAsync("cont");
+        }
+        Work.Told = Work.Told with { PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+        Work.Remember(Work.Note with { IsDone = true, MustContinue = false });
+    }
+
+    public override async Task AbandonAsync(PoolLook pool)
+    {
+        if (Work.Note.HasStarted && !Work.Note.IsDone && await SourceAsync() is { } source)
+        {
+            await source.AskPeerAsync(new PeerStep.Abort(Disks, Work.Note.MustContinue));
+            Work.Told = Work.Told with { Remark = "The guest stays on its former host." };
+        }
+        foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
+        {
+            await (await Host.Volumes.IsOpenAsync(disk) && !Work.Note.HasStarted ? Task.CompletedTask : Host.Node().DeactivateAsync($"{disk}"));
+        }
+    }
+
+    /// <returns>False: it was given up.</returns>
+    async Task<bool> AwaitArrivalAsync(LiveGuest guest, NodeClient? source)
+    {
+        var looked = Host.Clock.GetTimestamp();
+        var looking = Task.CompletedTask;
+        for (var asking = guest.Orders.MigrationAsync(); ; await Host.PauseAsync(LookInterval))
+        {
+            var hasAnswered = asking.IsCompleted;
+            var hasArrived = hasAnswered && (await asking).Status == "completed";
+            // A QEMU that opens its images for writing answers nobody while that write is held.
+            if (hasArrived || source is not null && Disks.Any(disk => Host.Find(disk) is { HeldWrites: > 0 }))
+            {
+                arrivedAt ??= Host.Clock.GetTimestamp();
+                if (await TryTakeOverAsync(hasArrived))
+                {
+                    return true;
+                }
+            }
+            else if (Work.GivesUp && hasAnswered && arrivedAt is null)
+            {
+                // The source goes on only when this QEMU is gone.
+                return Work.Note.HasStarted && await guest.Orders.TryAsync("quit") ? throw Refusal.Unavailable("the migration is being taken back.") : false;
+            }
+            asking = hasAnswered ? guest.Orders.MigrationAsync() : asking;
+            if (source is not null && arrivedAt is null && looking.IsCompleted && Host.Clock.GetElapsedTime(looked) > SourceInterval)
+            {
+                await looking;
+                (looking, looked) = (LookAtAsync(source), Host.Clock.GetTimestamp());
+            }
+        }
+    }
+
+    /// <summary>Asks QEMU nothing.</summary>
+    async Task<bool> TryTakeOverAsync(bool hasArrived)
+    {
+        try
+        {
+            await ((await SourceAsync())?.AskPeerAsync(new PeerStep.Yield(Disks, hasArrived, Quit: Work.Note.HasStarted)) ?? Task.CompletedTask);
+            foreach (var disk in Waiting)
+            {
+                await Host.Volumes.TurnAsync(disk, LayerUse.Top);
+            }
+            return true;
+        }
+        catch (Exception later) when (later is Refusal or IOException)
+        {
+            Work.Waits(later.Message);
+            await Host.PauseAsync(SourceInterval);
+            return false;
+        }
+    }
+
+    async Task LookAtAsync(NodeClient source)
+    {
+        var there = await source.AskPeerAsync(new PeerStep.Look(Disks));
+        Work.Progress = 0.99 * there.Progress;
+        if (Work.Note.HasStarted && (there.State is "failed" or "cancelled" or "none" || there is { State: "completed", Runs: true }))
+        {
+            Work.Failure = Refusal.Unavailable($"the migration failed: {there.Error ?? "it does not run on the other host"}.");
+        }
+    }
+
+    /// <returns>Null when no other host writes one of the disks.</returns>
+    async Task<NodeClient?> SourceAsync()
+    {
+        foreach (var disk in Waiting)
+        {
+            if ((await Host.Node().AskAsync(new ListSnapshotsRequest($"{disk}"))).Host is { } id && id != Host.Id)
+            {
+                return Host.Members.At((await Host.Membership.ReadRecordAsync(id))?.Url ?? "");
+            }
+        }
+        return null;
+    }
+}
