@@ -1,0 +1,141 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Nodes;
+
+namespace OvirtSpm.Interop.Live;
+
+/// <summary>kill -9 in the middle of work on a guest that writes and verifies all the time.</summary>
+public sealed class LiveCrashTests
+{
+    /// <summary>Each leaves the chain that the next one needs. Snapshots are those that the disk has in the end, the newest first.</summary>
+    static readonly (GuestWork Work, string Command, bool IsRun, string Snapshots)[] Steps =
+    [
+        (new GuestWork.Snapshot("a"), "transaction", true, "a"),
+        (new GuestWork.Merge("a"), "job-finalize", false, ""),
+        (new GuestWork.Snapshot("b"), "transaction", true, "b"),
+        (new GuestWork.Snapshot("c"), "transaction", true, "c b"),
+        (new GuestWork.Merge("b"), "job-finalize", false, "c"),
+        (new GuestWork.Resize(240 << 20), "block_resize", false, "c"),
+        (new GuestWork.Merge("c"), "job-complete", false, ""),
+        (new GuestWork.Backup("x"), "block-export-add", true, ""),
+        (new GuestWork.Snapshot("d"), "transaction", true, "d"),
+        (new GuestWork.Merge("d"), "human-monitor-command", false, ""),
+        (new GuestWork.Snapshot("e"), "transaction", true, "e"),
+        (new GuestWork.Merge("e"), "job-finalize", true, ""),
+        (new GuestWork.Snapshot("f"), "transaction", true, "f"),
+        (new GuestWork.Merge("f", Pull: true), "blockdev-del", false, ""),
+    ];
+
+    [Fact]
+    public Task QEMU_is_killed_at_each_step_and_the_guest_starts_again_at_once() => KillAsync("block", isNode: false, Steps.Length);
+
+    [Fact]
+    public Task The_node_is_killed_while_the_guest_is_frozen_and_after_a_verdict() => KillAsync("block", isNode: true, 2);
+
+    [Theory(Explicit = true)]
+    [InlineData("block", true)]
+    [InlineData("file", true)]
+    [InlineData("file", false)]
+    public Task Node_or_QEMU_is_killed_at_each_step(string kind, bool isNode) => KillAsync(kind, isNode, Steps.Length);
+
+    [Theory(Explicit = true)]
+    [InlineData("block")]
+    [InlineData("file")]
+    public async Task The_verdict_of_a_dead_host_counts_on_another_one(string kind)
+    {
+        await using var pool = await LivePool.StartAsync(kind, 2, "db");
+        await pool.Guest.StartAsync(pool.Host);
+        await pool.RunAsync(new GuestWork.Snapshot("a"));
+        var dead = pool.Host;
+        await Task.WhenAll(
+            pool.Guest.Relay.At("job-finalize", isRun: true, async () =>
+            {
+                await pool.Guest.WritesOnAsync();
+                await dead.KillAsync();
+                await pool.Guest.KillAsync();
+            }),
+            pool.BeginAsync(new GuestWork.Merge("a")));
+
+        pool.Nodes[1] = pool.Nodes[0];
+        await NodeCluster.WaitAsync(LivePool.Patience, "the host counts as dead", async () => (await pool.Host.Client.HostsAsync()).Any(host => host.State == "dead"));
+        await pool.Host.Client.ConfirmDeadAsync($"{dead.HostId}", new ConfirmDeadRequest($"host{dead.HostId}"));
+        Directory.Delete(pool.Cluster.StateOf(dead.HostId), recursive: true);
+        await pool.Guest.StartAsync(pool.Host);
+        Assert.Empty(await pool.SnapshotsAsync());
+        await pool.VerifyAsync();
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData("block", 1)]
+    [InlineData("file", 2)]
+    public async Task A_hundred_random_operations_with_kills_in_between_lose_nothing(string kind, int seed)
+    {
+        await using var pool = await LivePool.StartAsync(kind, 2, "db", "log");
+        var random = new Random(seed);
+        List<string> done = [];
+        await pool.Guest.StartAsync(pool.Host);
+        for (var round = 1; round <= 100; round++)
+        {
+            var work = await ChooseAsync(pool, random, round);
+            await (round % 10 == 0 ? pool.Guest.FillAsync() : Task.CompletedTask);
+            var victim = random.GetItems<string>(["QEMU", "QEMU", "QEMU", "node", "SPM", "nobody", "nobody", "nobody"], 1)[0];
+            var spm = victim == "SPM" ? Array.IndexOf(pool.Nodes, await NodeCluster.LeaderAsync(pool.Nodes, LivePool.Patience)) : 1;
+            TestContext.Current.TestOutputHelper?.WriteLine($"{round}: {victim} is killed in {work}");
+            var task = await pool.BeginAsync(work);
+            await (work is GuestWork.Backup ? pool.Host.Client.FinishBackupAsync(task.Task) : Task.CompletedTask);
+            await Task.Delay(random.Next(work is GuestWork.Resize ? 40 : 250));
+            done.Add($"{victim} {((await pool.Host.Client.TaskAsync(task.Task)).HasEnded ? "after" : "during")}");
+            if (victim == "nobody")
+            {
+                Assert.Null((await pool.UntilAsync(task)).Error);
+            }
+            else
+            {
+                await (victim == "QEMU" ? pool.Guest.KillAsync() : pool.Nodes[spm].KillAsync());
+                await (victim == "QEMU" ? pool.Guest.StartAsync(pool.Host) : pool.RestartAsync(spm));
+            }
+            await pool.SettledAsync();
+            await pool.Guest.WritesOnAsync();
+        }
+        await pool.VerifyAsync();
+        NodeCluster.Report($"figure: {pool.Guest.Writes} writes; killed: {string.Join(", ", done.Order().CountBy(what => what))}");
+    }
+
+    static async Task<GuestWork> ChooseAsync(LivePool pool, Random random, int round)
+    {
+        var disk = pool.Guest.Disks[random.Next(2)];
+        var snapshots = await pool.SnapshotsAsync(disk);
+        return random.Next(10) switch
+        {
+            0 => new GuestWork.Resize((224L + round) << 20) { Disks = [disk] },
+            1 => new GuestWork.Backup($"c{round}") { Guest = "vm" },
+            > 4 and var pick when snapshots.Count > 0 => new GuestWork.Merge(snapshots[pick < 7 ? 0 : random.Next(snapshots.Count)].Name, Pull: pick == 9) { Disks = [disk] },
+            _ => new GuestWork.Snapshot($"s{round}") { Guest = "vm" },
+        };
+    }
+
+    static async Task KillAsync(string kind, bool isNode, int steps)
+    {
+        await using var pool = await LivePool.StartAsync(kind, 1, "db");
+        using var agent = new AgentDouble(pool.Cluster.Run.At("agent"));
+        await pool.Guest.StartAsync(pool.Host, isNode ? agent.Path : null);
+        foreach (var (work, command, isRun, snapshots) in Steps.Take(steps))
+        {
+            TestContext.Current.TestOutputHelper?.WriteLine($"{command} of {work}");
+            var begun = new TaskCompletionSource();
+            var killed = pool.Guest.Relay.At(command, isRun, async () =>
+            {
+                // After a switch these writes are only in the new top.
+                await (isRun ? pool.Guest.WritesOnAsync(3) : Task.CompletedTask);
+                await begun.Task;
+                await (isNode ? pool.Host.KillAsync() : pool.Guest.KillAsync());
+            });
+            await pool.BeginAsync(work);
+            begun.SetResult();
+            await killed;
+            await (isNode ? pool.RestartAsync(0) : pool.Guest.StartAsync(pool.Host));
+            await pool.SettledAsync();
+            Assert.Equal((snapshots, false), (string.Join(' ', (await pool.SnapshotsAsync()).Select(snapshot => snapshot.Name)), agent.IsFrozen));
+        }
+        await pool.VerifyAsync();
+    }
+}

@@ -1,0 +1,92 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Composition;
+
+namespace OvirtSpm.Interop.Live;
+
+/// <summary>Guests that go to another host, and disks that go to another pool.</summary>
+public sealed class LiveMoveTests
+{
+    [Theory]
+    [InlineData("block")]
+    [InlineData("file")]
+    public async Task A_guest_migrates_there_and_back_and_only_one_host_writes(string kind)
+    {
+        await using var pool = await LivePool.StartAsync(kind, 2, "db");
+        var guest = pool.Guest;
+        await guest.StartAsync(pool.Host);
+        await pool.RunAsync(new GuestWork.Snapshot("s1"));
+        await BackUpAsync(pool, new GuestWork.Backup("c1"));
+        var first = guest.Process;
+
+        // Another machine: its QEMU ends, and the guest runs on where it is.
+        var wrong = await guest.BootAsync([await pool.Nodes[0].Client.PrepareMigrationAsync("db")], "-incoming", "defer", "-m", "64");
+        await pool.RefusedAsync($"guest migrate --qmp {wrong} --via {FreeAddress()}", "stays on its former host");
+        Assert.Empty((await pool.Nodes[0].Client.StatusAsync()).Active);
+
+        var qmp = await guest.BootAsync(await pool.SpmAsync<ActivateVolumeReply[]>("guest migrate-prepare db"), "-incoming", "defer");
+        await pool.SpmAsync($"guest migrate --qmp {qmp} --via {FreeAddress()}");
+        await guest.WritesOnAsync();
+        await first.WaitForExitAsync(default).WaitAsync(LivePool.Patience);
+        Assert.Empty((await pool.Host.Client.StatusAsync()).Active);
+
+        // By another program, into a QEMU that runs at once.
+        var (second, via) = (guest.Process, FreeAddress());
+        qmp = await guest.BootAsync([await pool.Host.Client.PrepareMigrationAsync("db")], "-incoming", via);
+        await pool.Host.Client.WatchGuestAsync(new WatchGuestRequest(qmp, "back"));
+        var settling = await pool.BeginAsync(new GuestWork.Migrate { Guest = "back" });
+        // The volume grows behind what the other host has read.
+        await guest.FillAsync(livesAgo: 1);
+        await guest.AskAsync("migrate", new { Uri = via }, livesAgo: 1);
+        Assert.Equal("done", (await pool.UntilAsync(settling)).State);
+        Assert.Empty((await pool.Nodes[0].Client.StatusAsync()).Active);
+        second.Kill();
+
+        await BackUpAsync(pool, new GuestWork.Backup("c2", Since: "c1"));
+        await pool.RunAsync(new GuestWork.Merge("s1"));
+        await pool.VerifyAsync();
+    }
+
+    [Fact]
+    public async Task A_disk_moves_from_a_LUN_to_files_and_back_and_is_in_one_of_them_whenever_QEMU_dies()
+    {
+        var starting = LivePool.StartAsync("file", 1);
+        await using var block = await LivePool.StartAsync("block", 1, "db");
+        await using var files = await starting;
+        await block.Guest.StartAsync(block.Host);
+
+        var dying = block.Guest.Relay.At("human-monitor-command", isRun: true, block.Guest.KillAsync);
+        await block.RefusedAsync(new GuestWork.Move(files.Host.Url), "taken back");
+        await dying;
+        Assert.Empty(await files.Host.Client.AskAsync(new ListVolumesRequest()));
+
+        await block.Guest.StartAsync(block.Host);
+        await BackUpAsync(block, new GuestWork.Backup("c1"));
+        await block.SpmAsync($"volume move db --to-url {files.Host.Url}");
+        await block.Guest.FillAsync();
+        Assert.Empty(await block.Host.Client.AskAsync(new ListVolumesRequest()));
+        await BackUpAsync(files, new GuestWork.Backup("c2", Since: "c1") { Guest = "vm" });
+
+        dying = block.Guest.Relay.At("job-finalize", isRun: true, async () =>
+        {
+            await block.Guest.WritesOnAsync();
+            await block.Guest.KillAsync();
+        });
+        await files.RunAsync(new GuestWork.Move(block.Host.Url) { Disks = ["db"] });
+        await dying;
+        Assert.Empty(await files.Host.Client.AskAsync(new ListVolumesRequest()));
+        await block.Guest.StartAsync(block.Host);
+        await block.VerifyAsync();
+    }
+
+    static async Task BackUpAsync(LivePool pool, GuestWork.Backup work)
+    {
+        var task = await pool.BeginAsync(work);
+        Assert.Null((await pool.UntilAsync(await pool.Host.Client.FinishBackupAsync(task.Task))).Error);
+    }
+
+    static string FreeAddress()
+    {
+        using var socket = NodeHost.Listen("127.0.0.1:0");
+        return $"tcp:{socket.LocalEndPoint}";
+    }
+}

@@ -1,0 +1,166 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Demo;
+using OvirtSpm.Interop.Guest;
+using OvirtSpm.Interop.Nodes;
+using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Volumes.Foreign;
+
+namespace OvirtSpm.Interop.Live;
+
+/// <summary>Nodes, and one guest on the last of them. With two, the first is the SPM.</summary>
+sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) : IAsyncDisposable
+{
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    public NodeCluster Cluster => cluster;
+
+    public TestNode[] Nodes => nodes;
+
+    public TestNode Host => nodes[^1];
+
+    public LiveMachine Guest => guest;
+
+    /// <param name="kind">block or file.</param>
+    public static async Task<LivePool> StartAsync(string kind, int hosts, params string[] disks)
+    {
+        DemoTools.Need("qemu-system-x86_64");
+        var cluster = await (kind == "file" ? NodeCluster.InDirectoryAsync() : NodeCluster.CreateAsync(extent: "4M"));
+        var nodes = await cluster.StartAsync([.. Enumerable.Range(1, hosts)]);
+        var leader = await NodeCluster.LeaderAsync(nodes, Patience);
+        await NodeCluster.AcquaintedAsync(nodes);
+        foreach (var disk in disks)
+        {
+            await leader.Client.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, (disk == "db" ? 224 : 80) << 20, disk == "raw" ? "raw" : "cow", disk));
+        }
+        return new LivePool(cluster, [.. nodes.OrderBy(node => node != leader)], new LiveMachine(cluster, disks));
+    }
+
+    public static Task WaitAsync(string what, Func<bool> holds) => NodeCluster.WaitAsync(Patience, what, () => Task.FromResult(holds()));
+
+    /// <summary>A command, typed at the first node.</summary>
+    public async Task<string> SpmAsync(string line)
+    {
+        var ended = await cluster.SpmAsync([.. line.Split(' '), "--url", nodes[0].Url]);
+        Assert.True(ended.ExitCode == 0, $"spm {line}: {ended.Errors}");
+        return ended.Output;
+    }
+
+    public async Task<T> SpmAsync<T>(string line) => JsonSerializer.Deserialize<T>(await SpmAsync(line + " --json"), WireJson.Options)!;
+
+    public async Task RefusedAsync(string line, string words)
+    {
+        var ended = await cluster.SpmAsync([.. line.Split(' '), "--url", nodes[0].Url]);
+        Assert.True(ended.ExitCode != 0 && ended.Errors.Contains(words, StringComparison.Ordinal), $"spm {line}: {ended}");
+    }
+
+    /// <summary>On the guest's first disk, unless the work names something.</summary>
+    public Task<TaskReply> BeginAsync(GuestWork work) => Host.Client.BeginAsync(work is { Disks: null, Guest: null } ? work with { Disks = [guest.Disks[0]] } : work);
+
+    public async Task<TaskReply> UntilAsync(TaskReply task, Func<TaskReply, bool>? holds = null)
+    {
+        await NodeCluster.WaitAsync(Patience, $"task {task.Task} ({task.Kind}) comes on", async () =>
+            (task = await Host.Client.TaskAsync(task.Task, TimeSpan.FromMilliseconds(100))).HasEnded || (holds?.Invoke(task) ?? false) ? true : throw Refusal.Conflict($"{task}"));
+        return task;
+    }
+
+    public async Task<TaskReply> RunAsync(GuestWork work)
+    {
+        var ended = await UntilAsync(await BeginAsync(work));
+        Assert.True(ended.State == "done", $"{work}: {ended.Error}");
+        return ended;
+    }
+
+    public async Task RefusedAsync(GuestWork work, string words) =>
+        Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(async () => throw Refusal.Conflict((await UntilAsync(await BeginAsync(work))).Error ?? "it was done"))).Message);
+
+    public async Task<IReadOnlyList<SnapshotReply>> SnapshotsAsync(string? disk = null) => (await Host.Client.AskAsync(new ListSnapshotsRequest(disk ?? guest.Disks[0]))).Snapshots;
+
+    public async Task RestartAsync(int index)
+    {
+        nodes[index] = await nodes[index].RestartAsync();
+        await NodeCluster.LeaderAsync(nodes, Patience);
+    }
+
+    /// <summary>No task runs, no volume is marked or half merged, and every volume belongs to a disk of the guest.</summary>
+    public Task SettledAsync() => NodeCluster.WaitAsync(Patience, "everything has settled", async () =>
+    {
+        var snapshots = (await Task.WhenAll(guest.Disks.Select(SnapshotsAsync))).SelectMany(some => some).ToList();
+        var volumes = await Host.Client.AskAsync(new ListVolumesRequest());
+        var running = (await Host.Client.GuestTasksAsync()).Where(task => !task.HasEnded).ToList();
+        return running is [] && volumes.All(volume => volume is { State: "ready", Legality: "legal" }) && snapshots.TrueForAll(snapshot => snapshot.State == "ready")
+            && volumes.Count(volume => volume.Role != "template") == guest.Disks.Length + snapshots.Count
+            ? true : throw Refusal.Conflict(string.Join('\n', [.. running, .. snapshots, .. volumes]));
+    });
+
+    /// <inheritdoc cref="VerifyingGuest.WritesIn"/>
+    public async Task<int> WritesInAsync(params IEnumerable<string> volumes)
+    {
+        List<string> files = [];
+        await using var transfer = LunAccess.OpenRemoteTransfer(nodes[0].Url);
+        foreach (var volume in volumes)
+        {
+            files.Add(cluster.Run.At($"{Guid.NewGuid()}.raw"));
+            await transfer.ExportAsync(volume, files[^1], DiskFormat.Raw, new Progress<double>(), default);
+        }
+        var writes = VerifyingGuest.WritesIn(files);
+        files.ForEach(File.Delete);
+        return writes;
+    }
+
+    /// <summary>Ends the guest. It has lost no write, qemu-img finds every image whole, and nothing is left behind in QEMU or in the pool.</summary>
+    public async Task VerifyAsync()
+    {
+        await SettledAsync();
+        await guest.WritesOnAsync();
+        var layers = (await Host.Client.StatusAsync()).Active;
+        Assert.Equal(guest.Disks.Length, layers.Count(layer => !layer.ReadOnly));
+        Assert.Equal(1 + 2 * layers.Count, (await guest.AskAsync("query-named-block-nodes", new { Flat = true })).GetArrayLength());
+        await guest.QuitAsync();
+        await VerifyStoppedAsync();
+    }
+
+    public async Task VerifyStoppedAsync()
+    {
+        foreach (var layer in (await Host.Client.StatusAsync()).Active)
+        {
+            await CheckImageAsync(layer);
+        }
+        foreach (var disk in guest.Disks)
+        {
+            await Host.Client.DeactivateAsync(disk);
+        }
+        Assert.All(await Host.Client.AskAsync(new ListVolumesRequest()), volume => Assert.Empty(volume.ActiveOn));
+        Assert.InRange(await WritesInAsync(guest.Disks), guest.Writes, guest.Writes + 1);
+        Assert.DoesNotContain((await Host.Client.AskAsync(new CheckDomainRequest())).Findings, finding => !finding.Ok);
+        Assert.Empty(Directory.GetFiles(cluster.Run.Path, "task-*", SearchOption.AllDirectories));
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        foreach (var log in Directory.GetFiles(cluster.Run.Data, "*.log"))
+        {
+            TestContext.Current.TestOutputHelper?.WriteLine($"--- {Path.GetFileName(log)}\n{string.Join('\n', File.ReadLines(log).Where(line => !line.Contains("audit")).TakeLast(15))}");
+        }
+        guest.Dispose();
+        return cluster.DisposeAsync();
+    }
+
+    async Task CheckImageAsync(ActiveVolumeReply layer)
+    {
+        var volume = await Host.Client.AskAsync(new GetVolumeRequest(layer.Volume));
+        if (volume.Format == "raw")
+        {
+            return;
+        }
+        object file = Directory.Exists(cluster.Lun) ? new { driver = "file", filename = layer.Socket }
+            : new { driver = "raw", size = layer.AllocatedBytes, file = new { driver = "nbd", export = layer.Volume, server = new { type = "unix", path = layer.Socket } } };
+        var image = "json:" + JsonSerializer.Serialize(new { driver = "qcow2", backing = (string?)null, file });
+        var check = await cluster.Children.RunAsync("qemu-img", ["check", image], Patience, default);
+        // 3: clusters that a killed QEMU had counted and not used yet.
+        Assert.True(check.ExitCode is 0 or 3, check.Excerpt);
+        var info = await cluster.Children.RunAsync("qemu-img", ["info", "--output=json", image], Patience, default);
+        Assert.Equal((volume.Parent, volume.VirtualSizeBytes), ((string?)JsonNode.Parse(info.Output)!["backing-filename"], (long)JsonNode.Parse(info.Output)!["virtual-size"]!));
+    }
+}

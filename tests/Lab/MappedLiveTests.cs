@@ -1,0 +1,50 @@
+using System.Text.Json;
+using OvirtSpm.Contracts;
+using OvirtSpm.Lab.Hosts;
+
+namespace OvirtSpm.Lab;
+
+/// <summary>Work on a running guest whose volumes a real device-mapper maps.</summary>
+public class MappedLiveTests
+{
+    [Theory(Explicit = true)]
+    [InlineData("auto")]
+    [InlineData("dm")]
+    public async Task Maps_turn_and_grow_below_a_guest_through_snapshots_merges_and_a_resize(string activation)
+    {
+        const int All = 8 * LabMachine.Round;
+        await using var pool = await LabPool.CreateAsync(1, activation: activation);
+        var node = await pool.LeaderAsync();
+        var machine = await LabMachine.CreateAsync(pool, node, All);
+        var (top, path) = (machine.Volume, (await node.StatusAsync())!.Active[0].Socket);
+        await machine.ContinueAsync();
+        await machine.WroteAsync(5);
+
+        await RunAsync(new GuestWork.Snapshot("a"));
+        Assert.Equal("1", (await node.Host.DoAsync($"blockdev --getro {path}")).Trim());
+        await RunAsync(new GuestWork.Resize(8L << 30));
+        await RunAsync(new GuestWork.Snapshot("b"));
+        await node.SignalAsync("KILL");
+        await LabWait.UntilAsync(LabWait.Patience, () => "the node has ended", () => Task.FromResult(node.HasEnded));
+        node = await pool.LeaderAsync(await pool.RestartAsync(node));
+        await RunAsync(new GuestWork.Merge("a"));
+        await RunAsync(new GuestWork.Merge("b"));
+
+        var left = Assert.Single((await node.StatusAsync())!.Active);
+        Assert.Equal((machine.Volume, path, false), (left.Volume, left.Socket, left.ReadOnly));
+        Assert.InRange(left.MaximumBytes, 8L << 30, 9L << 30);
+        await machine.EndAsync(pool, All);
+        Assert.Contains("No devices found", await node.Host.DoAsync("dmsetup ls"));
+
+        async Task RunAsync(GuestWork work)
+        {
+            var task = await AskAsync("POST", "", JsonSerializer.Serialize(work with { Disks = [top] }, JsonSerializerOptions.Web));
+            await LabWait.UntilAsync(LabWait.Patience, () => $"{task} ends: {node.Log}", async () => (task = await AskAsync("GET", $"/{task.Task}?wait=10", "")).HasEnded);
+            Assert.Null(task.Error);
+            top = work is GuestWork.Snapshot ? task.Result!.Volume : top;
+        }
+
+        async Task<TaskReply> AskAsync(string verb, string rest, string body) =>
+            JsonSerializer.Deserialize<TaskReply>(await node.DoAsync(verb, "/v1/guest-tasks" + rest, body), JsonSerializerOptions.Web)!;
+    }
+}
