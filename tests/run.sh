@@ -8,6 +8,9 @@
 #                           with `, N skipped` if any were. The whole output of each project stays in $state/tests.
 : "${program:?is set by ./spm, which sources this file}" "${root:?}" "${state:?}"
 
+# shellcheck source=tests/precompile.sh
+source "$root/tests/precompile.sh"
+
 test_usage='./spm test [--full] [--lab core|full] [PROJECT|TEST...]'
 
 # What was asked for: projects (none: all), options for xunit, and the seconds that each project has.
@@ -133,7 +136,7 @@ run_projects() {
 }
 
 run_tests() {
-    local projects
+    local projects starting
     read_arguments "$@"
     prepare_tools lab
 
@@ -151,6 +154,8 @@ run_tests() {
     rm -f "$state"/tests/*.log
     : >"$state/tests/skips"
     mapfile -t projects < <(projects_to_run)
+    mapfile -t starting < <(printf '%s\n' "${projects[@]}" | grep -xE 'Interop|Lab|LocalPool.Tests|SanlockInterop')
+    precompile "${starting[@]}"
     run_projects "${projects[@]}"
 
     cat "$state/tests/skips"

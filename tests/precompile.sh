@@ -1,0 +1,47 @@
+# shellcheck shell=bash
+# Tests start the program thousands of times, also in emulated hosts, and each start compiles it anew. So their copies are compiled
+# ahead, as the package is. Sourced by tests/run.sh.
+#   precompile PROJECT...   where the SDK's compiler cannot be had, it says so and the tests run as they were built
+: "${program:?is set by ./spm}" "${root:?}" "${state:?}" "${dotnet:?}"
+
+# compile_ahead BUILT OUTPUT
+compile_ahead() {
+    local project=$2/compiler.csproj processor=x64 compiler framework library references=()
+    [[ $(uname -m) == aarch64 ]] && processor=arm64
+    cat >"$project" <<END
+<Project Sdk="Microsoft.NET.Sdk"><ItemGroup>
+  <PackageDownload Include="Microsoft.NETCore.App.Crossgen2.linux-$processor" Version="[\$(BundledNETCoreAppPackageVersion)]" />
+  <Compiler Include="\$(NuGetPackageRoot)microsoft.netcore.app.crossgen2.linux-$processor/\$(BundledNETCoreAppPackageVersion)/tools/crossgen2" />
+</ItemGroup></Project>
+END
+    "$dotnet" restore "$project" --disable-build-servers -p:RestorePackagesWithLockFile=false || return
+    compiler=$("$dotnet" msbuild "$project" -getItem:Compiler | sed -nE 's/.*"FullPath": "(.*)",/\1/p')
+    for framework in NETCore AspNetCore; do
+        references+=(-r "$(printf '%s\n' "$DOTNET_ROOT/shared/Microsoft.$framework.App"/10.* | sort -V | tail -n 1)/*.dll")
+    done
+    for library in "$1"/*.dll; do
+        "$compiler" "$library" -o "$2/${library##*/}" -O -r "$1/*.dll" "${references[@]}" || return
+    done
+}
+
+precompile() {
+    local built=${program%/*} native=$state/native sum project library copy
+    (($# > 0)) || return 0
+    sum=$(cat "$built"/*.dll | sha256sum)
+    if [[ ! -f $native/stamp || $(<"$native/stamp") != "$sum" ]]; then
+        rm -rf "$native" && mkdir -p "$native" || return 0
+        if ! compile_ahead "$built" "$native" >"$native/log" 2>&1 </dev/null 8>&-; then
+            say "the program is not compiled ahead, so the tests take longer (log: $native/log)"
+            return 0
+        fi
+        printf '%s\n' "$sum" >"$native/stamp"
+    fi
+    for project; do
+        for library in "$native"/*.dll; do
+            copy=$root/tests/$project/bin/Release/net10.0/${library##*/}
+            if cmp -s "$built/${library##*/}" "$copy"; then
+                cp "$library" "$copy.new" && mv -f "$copy.new" "$copy"
+            fi
+        done
+    done
+}
