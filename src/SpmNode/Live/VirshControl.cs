@@ -33,6 +33,7 @@ sealed class VirshControl(Guid domain) : IGuestControl
     public async Task<Func<Task>> PrepareOverlaysAsync(GuestTask task, IReadOnlyList<(LiveDisk Disk, DiskLayer Overlay)> overlays)
     {
         var devices = await DevicesAsync();
+        RefuseUnsorted([.. devices.Elements("disk")]);
         var wanted = overlays.ToDictionary(one => TargetOf(devices, one.Disk), one => LibvirtDisk.Target(one.Overlay));
         var disks = new XElement("disks");
         foreach (var target in devices.Elements("disk").Select(TargetOf))
@@ -66,6 +67,18 @@ sealed class VirshControl(Guid domain) : IGuestControl
     public Task CompleteAsync(BlockJob job) => RunAsync("blockjob", job.Id.Split('-')[1], "--pivot");
 
     public Task CancelAsync(BlockJob job) => RunAsync("blockjob", job.Id.Split('-')[1], "--abort");
+
+    /// <summary>libvirt 9.0 pairs the disks of a snapshot with those of the guest by their place in a sorted copy of the XML.</summary>
+    /// <remarks>A definition in which only some disks name their bus is not sorted until it is read again.</remarks>
+    static void RefuseUnsorted(List<XElement> disks)
+    {
+        var sorted = disks.GroupBy(disk => (string?)disk.Element("target")?.Attribute("bus")).SelectMany(bus => bus.OrderBy(disk => TargetOf(disk).Length).ThenBy(TargetOf, StringComparer.Ordinal));
+        if (!sorted.SequenceEqual(disks))
+        {
+            throw Refusal.Conflict(
+                $"libvirt has this guest's disks out of order ({string.Join(", ", disks.Select(TargetOf))}), and would put a snapshot on the wrong one. It sorts them when the guest is started again.");
+        }
+    }
 
     static string[] Speed(long bytesPerSecond) => ["--bandwidth", $"{bytesPerSecond}", "--bytes"];
 

@@ -30,6 +30,10 @@ public sealed class LiveLibvirtTests
         {
             await StartAsync();
             await pool.Host.Client.WatchGuestAsync(new WatchGuestRequest(guest.Qmp, "vm"));
+            // Only one of its disks names a bus.
+            await pool.RefusedAsync(new GuestWork.Snapshot("a"), "out of order (vdb, vda)");
+            await NbdTool.RunAsync("virsh", "destroy", name);
+            await StartAsync();
             var to = pool.Cluster.Run.At("backups");
             await pool.SpmAsync($"volume backup db --to {to} --checkpoint c1");
             await RunAsync(new GuestWork.Snapshot("a"), new GuestWork.Snapshot("b"), new GuestWork.Snapshot("c"), new GuestWork.Snapshot("d"), new GuestWork.Merge("a"));

@@ -35,6 +35,11 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
     {
         var graph = await guest.GraphAsync();
+        if (pool.Marked.FirstOrDefault(overlay => guest.ChainWith(graph, overlay.Uuid) is { } chain && guest.ImageIn(chain, overlay.Parent) is null && guest.ChainWith(graph, overlay.Parent) is not null) is { } astray)
+        {
+            await guest.Orders.RunAsync("stop");
+            throw Refusal.Damaged($"volume {astray.Name} was laid on another disk of guest '{guest.Name}' than on its parent, so the guest has been stopped. End it, revert to this snapshot, and correct its configuration.");
+        }
         // Of a disk that was unplugged neither is in use, and the verdict stands.
         var isTaken = pool.Marked.Any(overlay => guest.ChainWith(graph, overlay.Uuid) is not null)
             || pool.Marked.All(overlay => guest.ChainWith(graph, overlay.Parent) is null) && await Host.IsDecidedAsync(Work);
