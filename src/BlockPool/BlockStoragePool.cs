@@ -203,7 +203,8 @@ sealed class BlockStoragePool : ILeadingPool
     async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id, bool wipe, bool discard = false, IProgress<double>? progress = null)
     {
         var volume = term.Volumes.Find(reference);
-        using var locked = work.LockLeaving(LiveMarks.Unmarked(volume, "is not deleted"));
+        using var locked = work.LockLeaving(volume);
+        await LiveMarks.RefuseInWorkAsync(work, volume);
         if (work.IsMerging(volume))
         {
             // Half of it may be in its parent: without it nobody could read that one any more.

@@ -151,7 +151,8 @@ sealed class FileStoragePool : ILeadingPool
         asked.Request, OperationKind.Remove, async id =>
         {
             var volume = term.Volumes.Find(asked.Volume);
-            using var locked = work.LockLeaving(LiveMarks.Unmarked(volume, "is not deleted"));
+            using var locked = work.LockLeaving(volume);
+            await LiveMarks.RefuseInWorkAsync(work, volume);
             if (work.IsMerging(volume))
             {
                 throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and is deleted with that. 'spm journal show' shows what the merge waits for.");

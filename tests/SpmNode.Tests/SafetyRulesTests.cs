@@ -86,7 +86,7 @@ public partial class SafetyRulesTests
     [GeneratedRegex(@"\b(R\d+[a-z]?|[SLG]\d+|(?<!\b[0-9A-F]{2} )[CF]\d+)\b")]
     private static partial Regex Citation();
 
-    [GeneratedRegex(@"^### ([RSLCF]\d+[a-z]?): ", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^### ([RSLCFG]\d+[a-z]?): ", RegexOptions.Multiline)]
     private static partial Regex Heading();
 
     [GeneratedRegex(@"`(\w+Tests)\.(\w+)`")]

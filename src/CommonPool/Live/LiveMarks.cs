@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Volume;
 
@@ -31,5 +32,27 @@ static class LiveMarks
             LiveKind.Commit when ImageChain.ChildrenOf(marked.Parent, all).Length == 1 => [.. ImageChain.ChildrenOf(marked.Uuid, all), marked, .. parent],
             _ => [marked],
         };
+    }
+
+    /// <summary>For a deletion, which is the way out where an operation cannot end.</summary>
+    /// <exception cref="Refusal">It has a mark, and a guest may still run on its disk.</exception>
+    public static async Task RefuseInWorkAsync(ImageWork work, VolumeInfo volume)
+    {
+        foreach (var other in volume.Mark is null ? [] : Involved(volume, work.Volumes))
+        {
+            if ((await work.UsersAsync(other)).Count > 0)
+            {
+                Unmarked(volume, "is not deleted");
+            }
+        }
+    }
+
+    /// <summary>oVirt knows no marks, and would start a guest on a volume that a verdict has replaced.</summary>
+    public static void RefuseAny(IEnumerable<VolumeInfo> all, string what)
+    {
+        if (all.FirstOrDefault(volume => volume.Mark is not null) is { } marked)
+        {
+            throw Refusal.Conflict($"{what}: an operation on volume {marked.Name} has not ended. Start a node, which ends it.");
+        }
     }
 }

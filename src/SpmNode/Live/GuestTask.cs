@@ -18,8 +18,8 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     /// <summary>How everything is called that it adds to QEMU. A node of just this name shows that a QEMU is the one with which it began.</summary>
     public string Name => $"spm-{Operation:x16}";
 
-    /// <summary>The disks that it deactivates if their guest ends.</summary>
-    public IReadOnlyList<string> Tops { get; init; } = [];
+    /// <summary>The images of the disks that it deactivates if their guest ends.</summary>
+    public IReadOnlyList<Guid> Images { get; init; } = [];
 
     public GuestProgress Told { get; set; } = new(note.Guest);
 

@@ -161,7 +161,7 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
             var subjects = asked is GuestWork.Merge ? named : disks.Select(disk => disk.Top);
             var task = new GuestTask(new TaskNote(id, asked.Kind, guest.Name, guest.Asked.Qmp, [.. subjects.Select(volume => volume.Uuid)]), host.Notes)
             {
-                Tops = asked is GuestWork.Backup or GuestWork.Migrate ? [] : [.. disks.Select(disk => disk.Top.Name)],
+                Images = asked is GuestWork.Backup or GuestWork.Migrate ? [] : [.. disks.Select(disk => disk.Top.Slot!.Image)],
             };
             lock (tasks)
             {

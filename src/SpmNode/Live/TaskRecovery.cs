@@ -41,21 +41,29 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     }
 
     /// <summary>Whoever starts a guest again right after it died waits for the end of its task, instead of being refused.</summary>
-    public async Task<ActivateVolumeReply> ActivateAsync(Func<Task<ActivateVolumeReply>> activate)
+    public async Task<ActivateVolumeReply> ActivateAsync(string reference, Func<Task<ActivateVolumeReply>> activate)
     {
         for (var began = host.Clock.GetTimestamp(); ; await Task.Delay(2 * Often, host.Clock))
         {
             try
             {
-                var (running, active) = (tasks.Running, await activate());
-                // Its marks may still be on their way.
-                return running.FirstOrDefault(task => task.Tops.Contains(active.Volume)) is not { } busy ? active
-                    : throw new Refusal(RefusalCode.Conflict, $"volume {active.Volume} is part of a {busy.Note.Kind}. Try again after 'spm task wait {busy.Id}'.") { Reason = LiveMarks.Busy };
+                await RefuseInWorkAsync(reference);
+                return await activate();
             }
             catch (Refusal marked) when (marked.Reason == LiveMarks.Busy && host.Clock.GetElapsedTime(began) < ActivationPatience)
             {
                 tasks.HasMetMark = true;
             }
+        }
+    }
+
+    /// <summary>The marks of a task may still be on their way.</summary>
+    async Task RefuseInWorkAsync(string reference)
+    {
+        if (tasks.Running is { Count: > 0 } running && VolumeReference.Resolve(reference, await host.Volumes.ReadAsync()) is VolumeResolution.Found { Volume: { Slot: { } slot } volume }
+            && running.FirstOrDefault(task => task.Images.Contains(slot.Image)) is { } busy)
+        {
+            throw new Refusal(RefusalCode.Conflict, $"volume {volume.Name} is part of a {busy.Note.Kind}. Try again after 'spm task wait {busy.Id}'.") { Reason = LiveMarks.Busy };
         }
     }
 

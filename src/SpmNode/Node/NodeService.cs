@@ -113,7 +113,7 @@ sealed class NodeService : INodeService
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
     {
         Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
-        return hooks.ActivateAsync(reference, this, IsActive, () => node.LiveWork?.ActivateAsync(OnceAsync) ?? OnceAsync(), CancellationToken.None);
+        return hooks.ActivateAsync(reference, this, IsActive, () => node.LiveWork?.ActivateAsync(reference, OnceAsync) ?? OnceAsync(), CancellationToken.None);
     }
 
     public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>

@@ -1,5 +1,7 @@
 using OvirtSpm.BlockDomain;
+using OvirtSpm.BlockPool;
 using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Edit;
 using OvirtSpm.LvmMetadata.Model;
@@ -48,6 +50,7 @@ static class OfflineRelease
         await spm.LeadAsync(wait, async fence =>
         {
             await use.RefuseNewcomersAsync(What, spm.Membership.Identity.HostId);
+            LiveMarks.RefuseAny((await LunReader.ViewAsync(domain)).Volumes, $"{lun.Path}: {What}");
             using var entry = fence.Enter();
             return await CommitAsync(lun, domain, ports, fence);
         }, stop);

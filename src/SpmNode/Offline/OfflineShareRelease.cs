@@ -1,6 +1,7 @@
 using OvirtSpm.BlockDomain;
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
 using OvirtSpm.Leases;
@@ -84,6 +85,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
             {
                 throw Refusal.Conflict($"{domain.Path}: {What}: the operation '{operation.Kind}' on volume {operation.Volume} has not ended. 'spm journal show' shows it; start a node, which ends it.");
             }
+            LiveMarks.RefuseAny((await domain.Storage.VolumesAsync()).All, $"{domain.Path}: {What}");
             if (await FileStorage.SettingsAsync(domain.Share) is { } now && now.Pool.Epoch >= fence.Epoch)
             {
                 return new Led<ulong>.EpochNotAbove(now.Pool.Epoch); // R22

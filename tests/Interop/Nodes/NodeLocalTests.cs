@@ -2,6 +2,8 @@ using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Guest;
+using OvirtSpm.Interop.Qemu;
+using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Interop.Nodes;
 
@@ -47,6 +49,11 @@ public class NodeLocalTests
         small.MakeRoom();
         await NodeCluster.WaitAsync(TimeSpan.FromMinutes(2), "the guest is done", () => Task.FromResult(BootSectorGuest.Said(serial).EndsWith('#')));
         Assert.DoesNotContain('!', BootSectorGuest.Said(serial));
+
+        await node.Client.AskAsync(new VolumeChange.Resize(96 << 20) { Volume = "db" });
+        await node.Client.ForgetGuestAsync("guest");
+        await using var monitor = await QmpSession.OpenAsync(await new QemuMonitorSocket(qmp).ConnectAsync(Stop), QmpLimits.Default, TimeProvider.System, Stop);
+        Assert.Equal(96 << 20, (await monitor.ExecuteAsync("query-block", null, Stop))[1].GetProperty("inserted").GetProperty("image").GetProperty("virtual-size").GetInt64());
         Assert.True(await guest.EndAsync(Patience));
         await node.Client.DeactivateAsync(volume.Volume);
         await node.Client.AskAsync(new DeleteVolumeRequest("db"));
