@@ -128,12 +128,12 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     [JsonIgnore]
     public bool IsMerge => this is Merge or Collapse or Squash;
 
-    string ITaskRequest.Kind => GetType().Name.ToLowerInvariant();
+    string ITaskRequest.Kind => this switch { Squash => "merge", Freeze => "snapshot", _ => GetType().Name.ToLowerInvariant() };
 
     bool ITaskRequest.IsLong => IsMerge;
 
     string? ITaskRequest.WhyNotCancelled =>
-        $"a {GetType().Name.ToLowerInvariant()} cannot be cancelled: a volume that is changed in part could not be read. It runs to its end, under the next SPM if need be.";
+        $"a {((ITaskRequest)this).Kind} cannot be cancelled: a volume that is changed in part could not be read. It runs to its end, under the next SPM if need be.";
 
     ITaskRequest ITaskRequest.WithId(string id) => this with { Request = id };
 

@@ -138,7 +138,8 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         try
         {
             below = isMarked ? below : await MakeRoomAsync(top, below, stop);
-            if (below.Slot!.Format == VolumeFormat.Cow && top.Slot!.CapacityBytes > below.Slot.CapacityBytes)
+            // A merge below a guest raises the capacity in the slot before QEMU resizes the image.
+            if (below.Slot!.Format == VolumeFormat.Cow && (top.Slot!.CapacityBytes > below.Slot.CapacityBytes || below.Tags.PartOf is not null))
             {
                 // By itself and before the mark: an image that QEMU will not resize is found out here.
                 await tool.ResizeAsync(work.Layer(below), top.Slot.CapacityBytes, work.MayWrite, stop);

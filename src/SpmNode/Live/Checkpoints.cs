@@ -52,8 +52,10 @@ static class Checkpoints
         await orders.TransactAsync(Carry(from, to with { Bitmaps = [.. to.Bitmaps.Where(there => !IsStale(there))] }));
     }
 
-    /// <summary>Those that a crash of QEMU broke: it resizes no image that has one.</summary>
-    public static Task RemoveBrokenAsync(GuestOrders orders, OpenImage image) => RemoveAsync(orders, image, bitmap => !bitmap.IsWhole && Checkpoint.Of(bitmap) is not null);
+    /// <summary>By a crash of QEMU, which resizes no image that has such a one.</summary>
+    public static bool IsBroken(DirtyBitmap bitmap) => !bitmap.IsWhole && Checkpoint.Of(bitmap) is not null;
+
+    public static Task RemoveBrokenAsync(GuestOrders orders, OpenImage image) => RemoveAsync(orders, image, IsBroken);
 
     public static async Task RemoveAsync(GuestOrders orders, OpenImage image, Func<DirtyBitmap, bool> which)
     {

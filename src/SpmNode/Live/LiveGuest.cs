@@ -59,8 +59,11 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <exception cref="Refusal">QEMU still has it open.</exception>
     public async Task DropAsync(Func<OpenImage, bool> which)
     {
-        async Task<List<OpenImage>> UnusedAsync() => await GraphAsync() is var graph
-            ? [.. graph.Images.Where(which).ExceptBy(graph.Chains.SelectMany(chain => chain.Images).Select(image => image.Node), image => image.Node)] : [];
+        async Task<List<OpenImage>> UnusedAsync()
+        {
+            var graph = await GraphAsync();
+            return [.. graph.Images.Where(which).ExceptBy(graph.Chains.SelectMany(chain => chain.Images).Select(image => image.Node), image => image.Node)];
+        }
         // libvirt closes its own.
         foreach (var image in (await UnusedAsync()).Where(image => !image.Node.StartsWith("libvirt-", StringComparison.Ordinal)))
         {

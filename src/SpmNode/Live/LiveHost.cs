@@ -80,8 +80,11 @@ sealed record LiveHost(
             for (var looks = 0; !await verdicts.IsWrittenAsync(host.HostId, host.Generation); looks++)
             {
                 // One that has just joined writes it in a moment.
-                await (looks < 10 ? PauseAsync(AskAgainAfter)
-                    : throw Refusal.Conflict($"host '{host.Name}' runs a version that knows no work on running guests. Upgrade it, or stop its node; nothing was changed."));
+                await PauseAsync(AskAgainAfter);
+                if (looks == 10)
+                {
+                    throw Refusal.Conflict($"host '{host.Name}' runs a version that knows no work on running guests. Upgrade it, or stop its node; nothing was changed.");
+                }
             }
         }
     }
@@ -99,7 +102,11 @@ sealed record LiveHost(
     {
         for (var looks = 0; WhyNoSwitch(disks) is { } why; looks++)
         {
-            await (looks < 100 ? PauseAsync(TimeSpan.FromMilliseconds(20)) : throw Refusal.Unavailable($"{why} Nothing was changed; try again."));
+            if (looks == 100)
+            {
+                throw Refusal.Unavailable($"{why} Nothing was changed; try again.");
+            }
+            await PauseAsync(TimeSpan.FromMilliseconds(20));
         }
     }
 }

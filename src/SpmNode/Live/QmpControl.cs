@@ -21,7 +21,10 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
         try
         {
             // An agent that starts later would find the order to freeze in its channel.
-            await (frozen ? agent.RunAsync("guest-ping") : Task.CompletedTask);
+            if (frozen)
+            {
+                await agent.RunAsync("guest-ping");
+            }
             isSent = true;
             await agent.RunAsync(frozen ? "guest-fsfreeze-freeze" : "guest-fsfreeze-thaw");
         }

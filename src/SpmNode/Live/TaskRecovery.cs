@@ -28,7 +28,10 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         {
             try
             {
-                await (hasGuests() && host.Volumes.IsRestored ? TendAsync() : Task.CompletedTask);
+                if (hasGuests() && host.Volumes.IsRestored)
+                {
+                    await TendAsync();
+                }
             }
             catch (Exception later) when (!ending.IsCancellationRequested)
             {

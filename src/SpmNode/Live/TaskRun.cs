@@ -91,7 +91,10 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         if (isDecided || pool.Marked.Count > 0)
         {
             await host.AskSpmAsync(task, new LiveStep.End(guest is null ? LiveEnding.Abandoned : task.Note.Ending));
-            await (isDecided ? host.DecideAsync(task, false) : Task.CompletedTask);
+            if (isDecided)
+            {
+                await host.DecideAsync(task, false);
+            }
         }
         if (guest is not null)
         {

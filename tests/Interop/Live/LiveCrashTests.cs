@@ -76,12 +76,18 @@ public sealed class LiveCrashTests
         for (var round = 1; round <= 100; round++)
         {
             var work = await ChooseAsync(pool, random, round);
-            await (round % 10 == 0 ? pool.Guest.FillAsync() : Task.CompletedTask);
+            if (round % 10 == 0)
+            {
+                await pool.Guest.FillAsync();
+            }
             var victim = random.GetItems<string>(["QEMU", "QEMU", "QEMU", "node", "SPM", "nobody", "nobody", "nobody"], 1)[0];
             var spm = victim == "SPM" ? Array.IndexOf(pool.Nodes, await NodeCluster.LeaderAsync(pool.Nodes, LivePool.Patience)) : 1;
             TestContext.Current.TestOutputHelper?.WriteLine($"{round}: {victim} is killed in {work}");
             var task = await pool.BeginAsync(work);
-            await (work is GuestWork.Backup ? pool.Host.Client.FinishBackupAsync(task.Task) : Task.CompletedTask);
+            if (work is GuestWork.Backup)
+            {
+                await pool.Host.Client.FinishBackupAsync(task.Task);
+            }
             await Task.Delay(random.Next(work is GuestWork.Resize ? 40 : 250));
             done.Add($"{victim} {((await pool.Host.Client.TaskAsync(task.Task)).HasEnded ? "after" : "during")}");
             if (victim == "nobody")
@@ -125,7 +131,10 @@ public sealed class LiveCrashTests
             var killed = pool.Guest.Relay.At(command, isRun, async () =>
             {
                 // After a switch these writes are only in the new top.
-                await (isRun ? pool.Guest.WritesOnAsync(3) : Task.CompletedTask);
+                if (isRun)
+                {
+                    await pool.Guest.WritesOnAsync(3);
+                }
                 await begun.Task;
                 await (isNode ? pool.Host.KillAsync() : pool.Guest.KillAsync());
             });

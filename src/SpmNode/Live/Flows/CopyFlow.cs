@@ -143,7 +143,10 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         for (var idle = 0; idle < 2; await Host.PauseAsync(Fast))
         {
-            await (idle == 1 ? guest.Orders.FlushAsync(target.Node) : Task.CompletedTask);
+            if (idle == 1)
+            {
+                await guest.Orders.FlushAsync(target.Node);
+            }
             var left = (await guest.GraphAsync()).UncopiedBytes;
             if ((await guest.Orders.JobsAsync()).FirstOrDefault(one => one.Id == job.Id) is not { Status: "ready" or "standby" } now || Work.GivesUp || await guest.Orders.RunStatusAsync() == "running")
             {

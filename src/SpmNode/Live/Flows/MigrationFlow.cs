@@ -77,7 +77,10 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
         {
-            await (await Host.Volumes.IsOpenAsync(disk) && !Work.Note.HasStarted ? Task.CompletedTask : Host.Node().DeactivateAsync($"{disk}"));
+            if (Work.Note.HasStarted || !await Host.Volumes.IsOpenAsync(disk))
+            {
+                await Host.Node().DeactivateAsync($"{disk}");
+            }
         }
     }
 

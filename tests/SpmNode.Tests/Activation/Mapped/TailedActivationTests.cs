@@ -7,6 +7,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Tests.Guests;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.Tests.Doubles.Activation;
+using OvirtSpm.Volumes.SpmVolume;
 
 namespace OvirtSpm.SpmNode.Tests.Activation.Mapped;
 
@@ -33,6 +34,21 @@ public class TailedActivationTests
         await PassUntilAsync(host, () => kernel.Count == 4);
         Assert.Empty(kernel.Waits);
         Assert.Equal(end / 512, kernel.Find(Guest)!.Live[0].LengthSectors);
+    }
+
+    [Fact]
+    public async Task A_top_that_was_a_snapshot_for_a_while_holds_writes_again_up_to_its_new_size()
+    {
+        var (host, active) = await ActiveAsync();
+        await host.Activator.TurnAsync(active.Volume, readOnly: true, alone: false);
+        Assert.Equal((2, true, SlotUse.ReadOnly), (kernel.Count, kernel.Find(Guest)!.ReadOnly, (await host.Maps.ReadOwnAsync()).UseOf(active.Slot)));
+
+        await host.Activator.TurnAsync(active.Volume, readOnly: false, alone: true);
+        await active.Export.TurnAsync(readOnly: false, 32 * Extent);
+        Assert.Equal((4, false, 32 * Sectors), (kernel.Count, kernel.Find(Guest)!.ReadOnly, kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors)));
+        var write = Write(Sectors + 5);
+        await PassUntilAsync(host, () => write.Result is not null);
+        Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal);
     }
 
     /// R15: its image ends before the last extent does.
