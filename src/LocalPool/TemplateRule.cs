@@ -9,7 +9,7 @@ static class TemplateRule
 
     /// <summary>A request that a later version adds is refused until somebody names it here.</summary>
     public static bool Allows(IPoolRequest request) =>
-        request is GetVolumeRequest or CheckVolumeRequest or MeasureVolumeRequest or VolumeChange.Describe or FetchTemplateRequest or ForgetTemplateRequest;
+        request is GetVolumeRequest or CheckVolumeRequest or MeasureVolumeRequest or ListSnapshotsRequest or VolumeChange.Describe or FetchTemplateRequest or ForgetTemplateRequest;
 
     public static Refusal Refuse(StoredVolume template, string what) => new(
         RefusalCode.Conflict,

@@ -9,6 +9,8 @@ public sealed class PoolRequestTests
 {
     const string Id = "3.0f8fad5bd9cb469fa16570867728950e.17", Odd = "büro/2 %2F 50%?#";
 
+    static readonly NewLayer layer = new(Guid.Parse("11111111-0000-0000-0000-000000000001"), Guid.Parse("11111111-0000-0000-0000-000000000002"), 1L << 40);
+
     /// <summary>One of each kind at least, with every field set and a name that has to be escaped.</summary>
     static readonly IPoolRequest[] samples =
     [
@@ -25,6 +27,9 @@ public sealed class PoolRequestTests
         new ListGrantsRequest(), new AuthorityRequest(), new AddGrantRequest(Odd, "viewer", new string('A', 64), new DateTimeOffset(2027, 1, 31, 8, 0, 0, TimeSpan.Zero), "anybody"),
         new RemoveGrantRequest(Odd), new RemoveGrantRequest(Odd, "mover"),
         new AddTemplateRequest(Odd, "nbd://h/x", "raw", "a", true), new FetchTemplateRequest(Odd, Id), new ForgetTemplateRequest(Odd),
+        new ListSnapshotsRequest(Odd), new VolumeChange.Freeze(Odd, ["b"]) { Volume = Odd }, new VolumeChange.Revert(Odd) { Volume = Odd }, new VolumeChange.Squash(Odd) { Volume = Odd },
+        new LiveStep.Overlays(Odd, [layer]) { Task = "2-9f3c51d07be2a644" }, new LiveStep.Scratch([layer]), new LiveStep.Arrival(layer.Volume, layer.Disk, 4096, "cow", Odd),
+        new LiveStep.Departure(layer.Disk), new LiveStep.Join(layer.Disk, true, true), new LiveStep.Enlarge(layer.Disk, 1L << 41), new LiveStep.End(LiveEnding.GivenUp),
     ];
 
     static IEnumerable<Type> Kinds => typeof(IPoolRequest).Assembly.GetTypes().Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IPoolRequest)));

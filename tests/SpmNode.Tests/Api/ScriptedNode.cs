@@ -43,6 +43,8 @@ sealed class ScriptedNode : INodeService
 
     public IDiskTransfers Transfers { get; init; } = new ScriptedDisks();
 
+    public IGuestTasks GuestTasks { get; } = new ScriptedGuestTasks();
+
     public NotedEvents Noted { get; } = new();
 
     IPoolHistory INodeService.History => Noted;
@@ -111,6 +113,8 @@ sealed class ScriptedNode : INodeService
         ListGrantsRequest => new AccessReply("p", [new(1, "a", "viewer", default, null, null, "p")]),
         AddGrantRequest asked => new GrantReply(1, asked.Name, asked.Role, default, asked.Ends, asked.By, "p"),
         RemoveGrantRequest asked => new GrantReply(1, asked.Name, "viewer", default, null, null, null),
+        ListSnapshotsRequest asked => new SnapshotsReply(asked.Volume, null, 1, [new("monday", Volume.Volume, default, 1, 2, "ready")]),
+        LiveStep asked => new LiveStepReply(asked.Task),
         AuthorityRequest => Trusted,
         RebuildLeasesRequest => new RebuildLeasesReply(["a"], []),
         _ => throw new NotSupportedException($"{request}"),

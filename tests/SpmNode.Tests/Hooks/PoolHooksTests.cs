@@ -109,6 +109,8 @@ public sealed class PoolHooksTests
         [
             typeof(ExtendVolumeRequest), typeof(MeasureVolumeRequest), typeof(AddDeviceRequest), typeof(SpaceRequest), typeof(GuardRequest), typeof(CreateLeaseRequest),
             typeof(RebuildLeasesRequest), typeof(AddGrantRequest), typeof(RemoveGrantRequest), typeof(ArrivalRequest),
+            // The guest's node tells of the whole task.
+            .. typeof(LiveStep).GetNestedTypes(),
         ];
         var requests = typeof(IPoolRequest).Assembly.GetTypes().Where(type => type is { IsClass: true, IsAbstract: false } && typeof(IPoolRequest).IsAssignableFrom(type)).ToList();
         Assert.True(requests.Count > 30);

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 static class ApiExamples
 {
     const string Volume = "892686f7-9d9a-4a0c-9e4c-0a3b1f2f5d11", Request = "3.0f8fad5bd9cb469fa16570867728950e.17",
-        Template = "4c1de6a9-6b0a-4f0e-9a56-51c8a0d2b7e3";
+        Template = "4c1de6a9-6b0a-4f0e-9a56-51c8a0d2b7e3", GuestTask = "2-9f3c51d07be2a644";
 
     static readonly Guid domain = Guid.Parse("6a4a9a5e-5c0e-4a52-8d3e-2f0f7a9a1c55");
 
@@ -31,6 +31,9 @@ static class ApiExamples
         new CreateLeaseRequest("backup"),
         new AddTemplateRequest(Template, "nbd://192.0.2.9/debian12", "qcow2", "debian12"),
         new WatchGuestRequest("/run/qemu/vm1.qmp", "vm1", "auto_resume"),
+        new GuestWork.Snapshot("before-update") { Disks = ["vm1"] },
+        new LiveStep.End(LiveEnding.Settled) { Task = GuestTask },
+        new PeerStep.Keep(GuestTask),
         new AddGrantRequest("prometheus", "metrics", "9F86D081884C7D659A2FEAA0C55AD015A3BF4F1B2B0B822CD15D6C15B0F00A08"),
         new HandOverRequest("hostb", "update"),
         new HandOverNotice(HandOverStage.Prepare, 1, 8, 2),
@@ -49,6 +52,7 @@ static class ApiExamples
         "volume" => (Value("`VOLUME`"), "vm1"),
         "template" => (Value("`VOLUME`"), "debian12"),
         "host" => (Value("`HOST`"), "hostb"),
+        "task" when path.Contains("guest-tasks", StringComparison.Ordinal) => (null, GuestTask),
         "task" or "transfer" or "request" => (Value("request id"), Request),
         "name" => (null, path.Contains("guests", StringComparison.Ordinal) ? "vm1" : "prometheus"),
         "since" => (null, "2026-02-01T00:00:00Z"),

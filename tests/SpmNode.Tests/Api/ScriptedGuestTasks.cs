@@ -1,0 +1,27 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Api;
+
+namespace OvirtSpm.SpmNode.Tests.Api;
+
+/// <summary>Every task is a backup that waits to be read.</summary>
+sealed class ScriptedGuestTasks : IGuestTasks
+{
+    static readonly TaskReply backup = new("2-9f3c51d07be2a644", "backup", "v", "running", 0, true)
+    {
+        Guest = new("g", "for its reader", 1.5, Frozen: false, [new("v", "i", null, 1, "/s", null, null)]),
+    };
+
+    public Task<TaskReply> BeginAsync(GuestWork asked) => Task.FromResult(backup);
+
+    public IReadOnlyList<TaskReply> List() => [];
+
+    public Task<TaskReply> GetAsync(string task, TimeSpan wait) => Task.FromResult(backup);
+
+    public TaskReply Cancel(string task) => backup;
+
+    public TaskReply Finish(string task) => backup;
+
+    public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => Task.FromResult(new ActivateVolumeReply(reference, "/s", false, 1, 2, "driver=nbd", []));
+
+    public Task<PeerReply> AnswerAsync(PeerStep step) => Task.FromResult(new PeerReply(State: "active"));
+}
