@@ -156,7 +156,8 @@ run_tests() {
     mapfile -t projects < <(projects_to_run)
     mapfile -t starting < <(printf '%s\n' "${projects[@]}" | grep -xE 'Interop|Lab|LocalPool.Tests|SanlockInterop')
     precompile "${starting[@]}"
-    run_projects "${projects[@]}"
+    # Most processes live for seconds: they optimise a method after 0x800 calls, not after 30.
+    DOTNET_TC_CallCountThreshold=800 run_projects "${projects[@]}"
 
     cat "$state/tests/skips"
     if ((passed + failed + skipped == 0)); then

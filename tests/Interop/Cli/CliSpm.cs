@@ -7,8 +7,8 @@ static class CliSpm
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    /// <summary>Built by the same build as these tests, in the same configuration.</summary>
-    public static string Program { get; } = Find();
+    /// <summary>The copy beside these tests, which is compiled ahead.</summary>
+    public static string Program { get; } = Path.Combine(AppContext.BaseDirectory, "spm");
 
     public static Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Patience, arguments);
 
@@ -72,16 +72,5 @@ static class CliSpm
             start.Environment[name] = value;
         }
         return Process.Start(start)!;
-    }
-
-    static string Find()
-    {
-        var output = new DirectoryInfo(AppContext.BaseDirectory);
-        var root = output;
-        while (root.Parent is { } parent && !File.Exists(Path.Combine(root.FullName, "ovirt-spm.sln")))
-        {
-            root = parent;
-        }
-        return Path.Combine(root.FullName, "src", "SpmNode", "bin", output.Parent!.Name, output.Name, "spm");
     }
 }
