@@ -169,7 +169,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             {
                 var files = await domain.Storage.VolumesAsync();
                 var known = found.Select(user => (User: user, File: files.File(user.Volume))).Where(one => one.File is not null && uses.TryHold(one.User.Volume)).ToList();
-                var under = known.Where(one => one.User.Use != VolumeUse.Read).SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
+                var under = known.SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
                 active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User) { IsBelow = under.Contains(one.User.Volume) })));
             }
             if (!membership.IsValid)
