@@ -1,5 +1,4 @@
 using OvirtSpm.Activation.Nbd;
-using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Devices;
 
 namespace OvirtSpm.Activation;
@@ -43,7 +42,8 @@ public sealed partial class VolumeExport
     async Task AwaitTurnAsync(Standby waiting, CancellationToken gone)
     {
         Interlocked.Increment(ref awaitingTurn);
-        await Task.WhenAny(waiting.Turned.Task, Pause.ForAsync(options.HoldLimit, clock, gone));
+        // No limit: a QEMU that gets an error while it opens an image throws that disk away.
+        await waiting.Turned.Task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Interlocked.Decrement(ref awaitingTurn);
     }
 

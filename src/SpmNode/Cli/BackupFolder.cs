@@ -24,7 +24,14 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
     public async Task<IReadOnlyList<BackupReply>> FillAsync(string url, string? on, IProgress<double> progress, CancellationToken stop)
     {
         await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds }, on);
-        await (running is null ? CopyStoppedAsync(url, progress, stop) : CopyRunningAsync(running, progress, stop));
+        try
+        {
+            await (running is null ? CopyStoppedAsync(url, progress, stop) : CopyRunningAsync(running, progress, stop));
+        }
+        catch (IOException failed)
+        {
+            throw Refusal.Unavailable($"no backup was written to {path}: {failed.Message.TrimEnd('.')}. Remove the cause, then repeat the command.");
+        }
         foreach (var (target, manifest, _) in written)
         {
             manifest.Write(BackupManifest.PathOf(target.Publish()));

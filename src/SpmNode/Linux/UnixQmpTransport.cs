@@ -19,7 +19,8 @@ sealed class UnixQmpTransport(string path) : IQmpTransport
         catch (Exception failed) when (failed is SocketException or ArgumentException)
         {
             socket.Dispose();
-            throw new IOException($"no QEMU answers on {path}: {failed.Message}. Is it running, started with -qmp unix:{path},server=on,wait=off, and is no other client connected?", failed);
+            var why = failed is SocketException { SocketErrorCode: SocketError.AddressNotAvailable } ? "there is no such socket" : failed.Message;
+            throw new IOException($"no QEMU answers on {path}: {why}. Is it running, started with -qmp unix:{path},server=on,wait=off, and is no other client connected?", failed);
         }
     }
 }

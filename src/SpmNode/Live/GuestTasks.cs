@@ -221,7 +221,7 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
     {
         if (among.FirstOrDefault(task => task.Note.Guest == guest) is { } other)
         {
-            throw new Refusal(RefusalCode.Conflict, $"guest '{guest}' is busy with a {other.Note.Kind}. Try again after 'spm task wait {other.Id}'.") { Reason = LiveMarks.Busy };
+            throw new Refusal(RefusalCode.Conflict, $"guest '{guest}' is busy with a {other.Noun}. Try again after 'spm task wait {other.Id}'.") { Reason = LiveMarks.Busy };
         }
     }
 

@@ -6,6 +6,9 @@ namespace OvirtSpm.SpmNode.Live;
 /// <param name="refuseBusy">Of a guest, by its name.</param>
 sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
 {
+    /// <summary>The guest stands meanwhile.</summary>
+    static readonly TimeSpan QuitPatience = TimeSpan.FromSeconds(2);
+
     readonly GuestSearch search = new(host);
 
     public async Task<PeerReply> LookAsync(IReadOnlyList<Guid> disks)
@@ -55,6 +58,11 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         {
             throw Unwatched;
         }
+        if (guest is not null && asked.Quit)
+        {
+            // First: a QEMU that ends flushes its disks, and would wait for their sockets to come back. It answers after that.
+            await Task.WhenAny(guest.Orders.RunAsync("quit"), host.PauseAsync(QuitPatience));
+        }
         foreach (var disk in disks)
         {
             // NBD has no locks: only this keeps a guest that is continued here from writing.
@@ -62,7 +70,6 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         }
         if (guest is not null && asked.Quit)
         {
-            await ((Task)guest.Orders.RunAsync("quit")).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await host.Guests.ForgetAsync(guest.Name);
         }
     }

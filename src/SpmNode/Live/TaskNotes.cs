@@ -20,6 +20,9 @@ sealed record TaskNote(string Task, string Kind, string Guest, string Qmp, IRead
     /// <summary>Of a backup: QEMU's NBD server. Of a merge: the job. Of a move: the other pool's verdict. Of a migration: that.</summary>
     public bool HasStarted { get; init; }
 
+    /// <summary>Of a migration: another program runs it.</summary>
+    public bool IsForeign { get; init; }
+
     /// <summary>The other pool of a move.</summary>
     public MovePeer? Peer { get; init; }
 

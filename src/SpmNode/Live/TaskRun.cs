@@ -62,12 +62,13 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             await host.PauseAsync(pause);
         }
         return task.Note.IsDone ? await flow.ResultAsync()
-            : throw task.Failure ?? Refusal.Unavailable($"the {task.Note.Kind} was interrupted, because the guest or its node ended, and is taken back.");
+            : throw task.Failure ?? Refusal.Unavailable($"the {task.Noun} was interrupted, because the guest or its node ended, and is taken back.");
     }
 
     async Task SettleOnceAsync()
     {
         host.Ending.ThrowIfCancellationRequested();
+        await flow.UnblockAsync();
         var all = await host.Volumes.ReadAsync();
         var pool = new PoolLook([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
         var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();

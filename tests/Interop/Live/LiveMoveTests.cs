@@ -1,5 +1,5 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Live;
 
@@ -15,22 +15,26 @@ public sealed class LiveMoveTests
         var guest = pool.Guest;
         await guest.StartAsync(pool.Host);
         await pool.RunAsync(new GuestWork.Snapshot("s1"));
-        await BackUpAsync(pool, new GuestWork.Backup("c1"));
+        await pool.BackUpAsync(new GuestWork.Backup("c1"));
         var first = guest.Process;
 
         // Another machine: its QEMU ends, and the guest runs on where it is.
         var wrong = await guest.BootAsync([await pool.Nodes[0].Client.PrepareMigrationAsync("db")], "-incoming", "defer", "-m", "64");
-        await pool.RefusedAsync($"guest migrate --qmp {wrong} --via {FreeAddress()}", "stays on its former host");
+        await pool.RefusedAsync($"guest migrate --qmp {wrong} --via {LivePool.FreeAddress()}", "stays on its former host");
+        Assert.Empty(await pool.Nodes[0].Client.GuestsAsync());
         Assert.Empty((await pool.Nodes[0].Client.StatusAsync()).Active);
 
         var qmp = await guest.BootAsync(await pool.SpmAsync<ActivateVolumeReply[]>("guest migrate-prepare db"), "-incoming", "defer");
-        await pool.SpmAsync($"guest migrate --qmp {qmp} --via {FreeAddress()}");
+        var migrated = await pool.SpmAsync<TaskReply>($"guest migrate --qmp {qmp} --via {LivePool.FreeAddress()}");
+        NodeCluster.Report($"figure: {kind}: the guest ran {migrated.Guest!.PauseMilliseconds} ms after its memory had arrived");
         await guest.WritesOnAsync();
         await first.WaitForExitAsync(default).WaitAsync(LivePool.Patience);
+        // It would have waited for its disk before it said so, and the guest with it.
+        Assert.DoesNotContain("Failed to flush", await File.ReadAllTextAsync(pool.Cluster.Run.Log("qemu")));
         Assert.Empty((await pool.Host.Client.StatusAsync()).Active);
 
         // By another program, into a QEMU that runs at once.
-        var (second, via) = (guest.Process, FreeAddress());
+        var (second, via) = (guest.Process, LivePool.FreeAddress());
         qmp = await guest.BootAsync([await pool.Host.Client.PrepareMigrationAsync("db")], "-incoming", via);
         await pool.Host.Client.WatchGuestAsync(new WatchGuestRequest(qmp, "back"));
         var settling = await pool.BeginAsync(new GuestWork.Migrate { Guest = "back" });
@@ -41,7 +45,7 @@ public sealed class LiveMoveTests
         Assert.Empty((await pool.Nodes[0].Client.StatusAsync()).Active);
         second.Kill();
 
-        await BackUpAsync(pool, new GuestWork.Backup("c2", Since: "c1"));
+        await pool.BackUpAsync(new GuestWork.Backup("c2", Since: "c1"));
         await pool.RunAsync(new GuestWork.Merge("s1"));
         await pool.VerifyAsync();
     }
@@ -60,11 +64,11 @@ public sealed class LiveMoveTests
         Assert.Empty(await files.Host.Client.AskAsync(new ListVolumesRequest()));
 
         await block.Guest.StartAsync(block.Host);
-        await BackUpAsync(block, new GuestWork.Backup("c1"));
+        await block.BackUpAsync(new GuestWork.Backup("c1"));
         await block.SpmAsync($"volume move db --to-url {files.Host.Url}");
         await block.Guest.FillAsync();
         Assert.Empty(await block.Host.Client.AskAsync(new ListVolumesRequest()));
-        await BackUpAsync(files, new GuestWork.Backup("c2", Since: "c1") { Guest = "vm" });
+        await files.BackUpAsync(new GuestWork.Backup("c2", Since: "c1") { Guest = "vm" });
 
         dying = block.Guest.Relay.At("job-finalize", isRun: true, async () =>
         {
@@ -76,17 +80,5 @@ public sealed class LiveMoveTests
         Assert.Empty(await files.Host.Client.AskAsync(new ListVolumesRequest()));
         await block.Guest.StartAsync(block.Host);
         await block.VerifyAsync();
-    }
-
-    static async Task BackUpAsync(LivePool pool, GuestWork.Backup work)
-    {
-        var task = await pool.BeginAsync(work);
-        Assert.Null((await pool.UntilAsync(await pool.Host.Client.FinishBackupAsync(task.Task))).Error);
-    }
-
-    static string FreeAddress()
-    {
-        using var socket = NodeHost.Listen("127.0.0.1:0");
-        return $"tcp:{socket.LocalEndPoint}";
     }
 }

@@ -39,6 +39,13 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
 
     public static Task WaitAsync(string what, Func<bool> holds) => NodeCluster.WaitAsync(Patience, what, () => Task.FromResult(holds()));
 
+    /// <summary>For a migration.</summary>
+    public static string FreeAddress()
+    {
+        using var socket = NodeHost.Listen("127.0.0.1:0");
+        return $"tcp:{socket.LocalEndPoint}";
+    }
+
     /// <summary>A command, typed at the first node.</summary>
     public async Task<string> SpmAsync(string line)
     {
@@ -71,6 +78,9 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
         Assert.True(ended.State == "done", $"{work}: {ended.Error}");
         return ended;
     }
+
+    /// <summary>Leaves a checkpoint; nobody reads the backup.</summary>
+    public async Task BackUpAsync(GuestWork.Backup work) => Assert.Null((await UntilAsync(await Host.Client.FinishBackupAsync((await BeginAsync(work)).Task))).Error);
 
     public async Task RefusedAsync(GuestWork work, string words) =>
         Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(async () => throw Refusal.Conflict((await UntilAsync(await BeginAsync(work))).Error ?? "it was done"))).Message);

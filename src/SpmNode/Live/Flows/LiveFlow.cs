@@ -39,6 +39,9 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
     /// <summary>May fail anywhere, and cleans up nothing.</summary>
     public abstract Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks);
 
+    /// <summary>Before each settling: gives QEMU what it may be waiting for while it answers nobody.</summary>
+    public virtual Task UnblockAsync() => Task.CompletedTask;
+
     /// <summary>Makes QEMU, the verdict and this host's activations agree, judged only by what is there.</summary>
     public abstract Task SettleAsync(LiveGuest guest, PoolLook pool);
 

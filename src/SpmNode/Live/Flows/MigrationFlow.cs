@@ -1,5 +1,6 @@
 using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
+using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.SpmNode.Live.Flows;
@@ -15,6 +16,9 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     List<Guid> Waiting => [.. Disks.Where(disk => Host.Find(disk) is not { ReadOnly: false })];
 
+    /// <summary>A QEMU that opens its images for writing answers nobody while that write is held.</summary>
+    bool HoldsWrites => Waiting.Exists(disk => Host.Find(disk) is { HeldWrites: > 0 });
+
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
         if (((GuestWork.Migrate)asked).Via is not { } via)
@@ -23,6 +27,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             {
                 throw Refusal.Conflict($"guest '{guest.Name}' is not the target of a migration: its QEMU is {status}.");
             }
+            Work.Keep(Work.Note with { IsForeign = true });
             return;
         }
         // Other schemes make QEMU run programs and write files.
@@ -39,21 +44,43 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         // As -S: it runs only when it is told to.
         await guest.Orders.RunAsync("stop");
         await guest.Orders.RunAsync("migrate-set-capabilities", new { Capabilities = new[] { new { Capability = "late-block-activate", State = runs } } });
-        await guest.Orders.RunAsync("migrate-incoming", new { Uri = via });
+        try
+        {
+            await guest.Orders.RunAsync("migrate-incoming", new { Uri = via });
+        }
+        catch (QmpCommandException refused)
+        {
+            throw Refusal.Invalid($"{refused.Message}. --via needs an address of the new host and a free port. The guest runs on, and the new QEMU still waits.");
+        }
         Work.Keep(Work.Note with { HasStarted = true, MustContinue = runs });
         await source.AskPeerAsync(new PeerStep.Send(Disks, via));
     }
 
+    public override async Task UnblockAsync()
+    {
+        foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
+        {
+            try
+            {
+                // A node that started again offers it as read-only, and QEMU connects again and again.
+                await Host.Volumes.StandByAsync($"{disk}");
+            }
+            catch (Refusal changed) when (changed.Code != RefusalCode.Unavailable)
+            {
+                Work.Failure = changed;
+            }
+        }
+        if (HoldsWrites && (Work.Note.HasStarted || Work.Note.IsForeign && await SourceAsync() is not null))
+        {
+            await TryTakeOverAsync(hasArrived: false);
+        }
+    }
+
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
     {
-        if (Work.GivesUp && !Work.Note.HasStarted && arrivedAt is null)
+        if (Work.Note.IsForeign ? Work.GivesUp && arrivedAt is null && Waiting.Count > 0 : !Work.Note.HasStarted)
         {
             return;
-        }
-        foreach (var disk in Waiting)
-        {
-            // A node that started again knows it only as read-only.
-            await Host.Volumes.StandByAsync($"{disk}");
         }
         var source = await SourceAsync();
         if (Waiting.Count > 0 && !await AwaitArrivalAsync(guest, source))
@@ -75,12 +102,20 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             await source.AskPeerAsync(new PeerStep.Abort(Disks, Work.Note.MustContinue));
             Work.Told = Work.Told with { Remark = "The guest stays on its former host." };
         }
+        else if (Work.Note is { HasStarted: true, IsDone: false })
+        {
+            Work.Failure = Refusal.Unavailable("the new QEMU ended after the former one, so the guest does not run. Its disks are whole: start it again on this host.");
+        }
         foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
         {
             if (Work.Note.HasStarted || !await Host.Volumes.IsOpenAsync(disk))
             {
                 await Host.Node().DeactivateAsync($"{disk}");
             }
+        }
+        if (Work.Note.HasStarted && Host.Guests.Watches().Any(one => one.Asked.Name == Work.Note.Guest))
+        {
+            await Host.Guests.ForgetAsync(Work.Note.Guest);
         }
     }
 
@@ -93,10 +128,15 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             var hasAnswered = asking.IsCompleted;
             var hasArrived = hasAnswered && (await asking).Status == "completed";
-            // A QEMU that opens its images for writing answers nobody while that write is held.
-            if (hasArrived || source is not null && Disks.Any(disk => Host.Find(disk) is { HeldWrites: > 0 }))
+            if (hasArrived || HoldsWrites && (source is not null || Work.Note.HasStarted))
             {
                 arrivedAt ??= Host.Clock.GetTimestamp();
+                if (hasArrived && Work.Note.HasStarted && source is not null)
+                {
+                    // The other host may answer late. If this QEMU has ended by then, the former one is the only one with the guest.
+                    await source.StatusAsync();
+                    await guest.Orders.RunStatusAsync();
+                }
                 if (await TryTakeOverAsync(hasArrived))
                 {
                     return true;
@@ -121,7 +161,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         try
         {
-            await ((await SourceAsync())?.AskPeerAsync(new PeerStep.Yield(Disks, hasArrived, Quit: Work.Note.HasStarted)) ?? Task.CompletedTask);
+            await ((await SourceAsync())?.AskPeerAsync(new PeerStep.Yield(Disks, hasArrived || Work.Note.HasStarted, Quit: Work.Note.HasStarted)) ?? Task.CompletedTask);
             foreach (var disk in Waiting)
             {
                 await Host.Volumes.TurnAsync(disk, LayerUse.Top);
@@ -139,6 +179,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     async Task LookAtAsync(NodeClient source)
     {
         var there = await source.AskPeerAsync(new PeerStep.Look(Disks));
+        Work.Waits(null);
         Work.Progress = 0.99 * there.Progress;
         if (Work.Note.HasStarted && (there.State is "failed" or "cancelled" or "none" || there is { State: "completed", Runs: true }))
         {
