@@ -1,4 +1,3 @@
-using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.Lab.Hosts;
 
@@ -38,13 +37,8 @@ public class MappedLiveTests
 
         async Task RunAsync(GuestWork work)
         {
-            var task = await AskAsync("POST", "", JsonSerializer.Serialize(work with { Disks = [top] }, JsonSerializerOptions.Web));
-            await LabWait.UntilAsync(LabWait.Patience, () => $"{task} ends: {node.Log}", async () => (task = await AskAsync("GET", $"/{task.Task}?wait=10", "")).HasEnded);
-            Assert.Null(task.Error);
-            top = work is GuestWork.Snapshot ? task.Result!.Volume : top;
+            var result = await node.WorkAsync(work with { Disks = [top] });
+            top = work is GuestWork.Snapshot ? result.Volume : top;
         }
-
-        async Task<TaskReply> AskAsync(string verb, string rest, string body) =>
-            JsonSerializer.Deserialize<TaskReply>(await node.DoAsync(verb, "/v1/guest-tasks" + rest, body), JsonSerializerOptions.Web)!;
     }
 }

@@ -80,6 +80,16 @@ internal sealed class LabNode(LabHost host, string device)
     public async Task<BlockDeviceOptions> ActivateAsync(string volume) =>
         BlockDeviceOptions.Parse(JsonSerializer.Deserialize<ActivateVolumeReply>(await DoAsync("POST", $"/v1/volumes/{volume}/activate"), Json)!.BlockDevice);
 
+    /// <summary>A task on a running guest, which must be done.</summary>
+    public async Task<VolumeReply> WorkAsync(GuestWork work)
+    {
+        async Task<TaskReply> TaskAsync(string verb, string rest, string body) => JsonSerializer.Deserialize<TaskReply>(await DoAsync(verb, "/v1/guest-tasks" + rest, body), Json)!;
+        var task = await TaskAsync("POST", "", JsonSerializer.Serialize(work, Json));
+        await LabWait.UntilAsync(LabWait.Patience, () => $"{task} ends: {Log}", async () => (task = await TaskAsync("GET", $"/{task.Task}?wait=10", "")).HasEnded);
+        Assert.Null(task.Error);
+        return task.Result!;
+    }
+
     public string Log => File.Exists(LogFile) ? File.ReadAllText(LogFile) : "";
 
     private string LogFile => $"{host.Share}/node.log";
