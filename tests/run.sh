@@ -106,7 +106,7 @@ run_projects() {
     local name project part pid status start
     local -A name_of=() start_of=()
     # These need one virtual host each, so the two groups run side by side.
-    local thin=(-class '*.Lab.Thin*' -class '*.LinkedVolumeTests') share=(-class '*.ShareTests' -class '*.FileDomainTests')
+    local thin=(-class '*.Lab.Thin*' -class '*.LinkedVolumeTests') share=(-class '*.ShareTests' -class '*.FileDomainTests' -class '*.MappedVolumeTests')
     trap 'kill "${!name_of[@]}" 2>/dev/null; wait; exit 130' INT TERM HUP
 
     for name in "$@" ''; do
@@ -122,6 +122,8 @@ run_projects() {
         case $name in
             Simulation.Seeds) part=(-trait part=seeds) ;;
             Simulation) part=(-trait- part=seeds) ;;
+            # Many of them wait for leases, and would leave a core idle.
+            Interop) part=(-maxThreads $(($(nproc) + 1))) ;;
             Lab.Thin) part=(-showLiveOutput "${thin[@]}") ;;
             Lab.Share) part=(-showLiveOutput "${share[@]}") ;;
             Lab) part=(-showLiveOutput "${thin[@]/#-class/-class-}" "${share[@]/#-class/-class-}") ;;

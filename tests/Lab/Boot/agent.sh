@@ -3,8 +3,6 @@
 share=$1
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 [ -d /run/lab/dotnet ] && export DOTNET_ROOT=/run/lab/dotnet
-# Emulated, compiling a method again costs more than it ever saves, and so does protecting the code's pages. The number is hexadecimal.
-export DOTNET_TC_CallCountingDelayMs=1000000 DOTNET_EnableWriteXorExecute=0
 for port in /sys/class/virtio-ports/vport*; do
     [ "$(cat "$port/name")" = lab ] && exec 3<>"/dev/${port##*/}"
 done
