@@ -122,8 +122,6 @@ run_projects() {
         case $name in
             Simulation.Seeds) part=(-trait part=seeds) ;;
             Simulation) part=(-trait- part=seeds) ;;
-            # Many of them wait for leases, and would leave a core idle.
-            Interop) part=(-maxThreads $(($(nproc) + 1))) ;;
             Lab.Thin) part=(-showLiveOutput "${thin[@]}") ;;
             Lab.Share) part=(-showLiveOutput "${share[@]}") ;;
             Lab) part=(-showLiveOutput "${thin[@]/#-class/-class-}" "${share[@]/#-class/-class-}") ;;

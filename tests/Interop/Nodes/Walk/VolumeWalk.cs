@@ -190,6 +190,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
     {
         // Always the same one: only that node gives back what it had active when it died.
         var at = nodes[random.Next(nodes.Count)];
+        var first = at.Starts;
         for (var clock = Stopwatch.StartNew(); ;)
         {
             var life = at.Starts;
@@ -202,6 +203,11 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
                     await use(disk);
                 }
                 await node.DeactivateAsync(volume.Uuid);
+                // Parents that a node had active without their child when it died count as activated by themselves.
+                for (var parent = volume.Parent; parent is not null && at.Starts != first; parent = parent.Parent)
+                {
+                    await node.DeactivateAsync(parent.Uuid);
+                }
                 return;
             }
             catch (Exception failed) when (failed is Refusal || at.Starts != life)
@@ -262,6 +268,8 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
                 last = refusal.Message;
             }
         }
-        throw new Xunit.Sdk.XunitException($"seed {seed}: no outcome within {Patience.TotalMinutes:0} minutes; the last answer: {last}");
+        var logs = nodes.SelectMany(node => node.Log.Split('\n').Where(line => !line.Contains("\"audit\"", StringComparison.Ordinal)).TakeLast(30)
+            .Prepend($"--- host {node.HostId}, ended by itself {node.OwnDeaths} times"));
+        throw new Xunit.Sdk.XunitException($"seed {seed}: no outcome within {Patience.TotalMinutes:0} minutes; the last answer: {last}\n{string.Join('\n', logs)}");
     }
 }
