@@ -97,7 +97,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         {
             throw Refusal.Invalid($"alias '{Shown(alias)}' is not possible: an alias is one line, not empty, and does not begin or end with a space. Choose another one, or none.");
         }
-        if ((slot with { Description = DiskAlias.Describe(alias) }).Longest.Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
+        if ((slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
         {
             throw Refusal.Invalid(
                 $"alias '{Shown(alias)}' of {alias.Length} characters does not fit the volume's slot ({OvirtSpm.Volumes.Explanation.Of(error, "")}). Choose a shorter one.");

@@ -35,6 +35,9 @@ public class VolumeSlotTests
     }
 
     [Fact]
+    public void A_slot_can_stand_in_a_message() => Assert.Contains("CapacityBytes = 10737418240", $"{Golden}", StringComparison.Ordinal);
+
+    [Fact]
     public void The_text_is_byte_for_byte_the_one_measured_with_ovirts_own_code()
     {
         var text = TextOf(Golden);

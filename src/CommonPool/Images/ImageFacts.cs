@@ -44,7 +44,7 @@ sealed class ImageFacts(ImageWork work)
         {
             ImageWork.RefuseOverfull(volume, "is not changed", Changed);
         }
-        else if (Changed(slot).Longest.Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
+        else if (Changed(slot).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
         {
             throw Refusal.Invalid($"the description does not fit the volume's slot ({Explanation.Of(error, "")}). It is one line of at most {VolumeSlot.MaximumDescriptionCharacters} characters.");
         }

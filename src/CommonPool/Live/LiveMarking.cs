@@ -130,7 +130,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
 
     Task<VolumeInfo> MarkAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
     {
-        ImageWork.RefuseOverfull(volume, "is not changed", slot => change(slot).Longest);
+        ImageWork.RefuseOverfull(volume, "is not changed", slot => change(slot).Longest());
         return work.WriteSlotAsync(volume, change);
     }
 

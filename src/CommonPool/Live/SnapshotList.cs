@@ -69,7 +69,7 @@ static class SnapshotList
         }
         // The longest that it will say: as a snapshot that is being merged.
         ImageWork.RefuseOverfull(disk, What, slot => new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, disk.Name).On(
-            slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }).Longest);
+            slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }).Longest());
     }
 
     /// <summary>Of a volume that a guest could write.</summary>

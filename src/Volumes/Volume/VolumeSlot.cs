@@ -72,7 +72,8 @@ public sealed record VolumeSlot
     public VolumeSlot WithNextGeneration() => this with { Generation = Generation >= MaximumGeneration ? 0 : Generation + 1 };
 
     /// <summary>The longest text that any later operation writes for it: what a description has to leave room for.</summary>
-    public VolumeSlot Longest => this with
+    /// <remarks>A method: a record prints its properties, and would never come to an end with this one.</remarks>
+    public VolumeSlot Longest() => this with
     {
         CapacityBytes = Math.Max(CapacityBytes, DomainLimits.LargestDiskBytes), Generation = MaximumGeneration, Legality = VolumeLegality.Illegal,
         Role = VolumeRole.Internal, Sequence = uint.MaxValue,
