@@ -126,6 +126,35 @@ public sealed class LiveMoveCrashTests
         Assert.Empty((await pool.Nodes[0].Client.StatusAsync()).Active);
     }
 
+    /// Here a held write says that the guest has arrived, and not QEMU.
+    [Fact]
+    public async Task A_paused_guest_with_checkpoints_stays_when_its_new_QEMU_dies_while_the_former_node_stands_still()
+    {
+        await using var pool = await LivePool.StartAsync("block", 2, "db");
+        var (guest, target) = (pool.Guest, pool.Nodes[0]);
+        await guest.StartAsync(pool.Host);
+        await pool.BackUpAsync(new GuestWork.Backup("c1"));
+        await guest.AskAsync("stop");
+        await HoldMigrationAsync(pool);
+        // On a LUN the former QEMU needs its node to send the guest, so the new node stands still until it has.
+        target.Freeze();
+        await SendRestAsync(guest);
+        await MigrationIsAsync(guest, "completed", livesAgo: 1);
+        pool.Host.Freeze();
+        target.Thaw();
+        await NodeCluster.WaitAsync(LivePool.Patience, "the new QEMU writes", async () => (await target.Client.StatusAsync()).Active is [{ HeldWrites: > 0 }]);
+        // Time to do the wrong thing: to ask for the disks.
+        await Task.Delay(500);
+        guest.Process.Kill();
+        await guest.Process.WaitForExitAsync(default);
+        pool.Host.Thaw();
+
+        await CalmAsync(pool.Nodes);
+        await guest.AskAsync("cont", livesAgo: 1);
+        await guest.WritesOnAsync();
+        Assert.Empty((await target.Client.StatusAsync()).Active);
+    }
+
     /// The QEMU of a paused guest writes its checkpoints as soon as the memory is there.
     [Theory]
     [InlineData(true)]

@@ -72,7 +72,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         if (HoldsWrites && (Work.Note.HasStarted || Work.Note.IsForeign && await SourceAsync() is not null))
         {
-            await TryTakeOverAsync(hasArrived: false);
+            await TryTakeOverAsync(arrived: null);
         }
     }
 
@@ -131,13 +131,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             if (hasArrived || HoldsWrites && (source is not null || Work.Note.HasStarted))
             {
                 arrivedAt ??= Host.Clock.GetTimestamp();
-                if (hasArrived && Work.Note.HasStarted && source is not null)
-                {
-                    // The other host may answer late. If this QEMU has ended by then, the former one is the only one with the guest.
-                    await source.StatusAsync();
-                    await guest.Orders.RunStatusAsync();
-                }
-                if (await TryTakeOverAsync(hasArrived))
+                if (await TryTakeOverAsync(hasArrived ? guest : null))
                 {
                     return true;
                 }
@@ -156,12 +150,19 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <summary>Asks QEMU nothing.</summary>
-    async Task<bool> TryTakeOverAsync(bool hasArrived)
+    /// <param name="arrived">Null when only a held write says that the guest is here. Its QEMU is asked nothing then.</param>
+    async Task<bool> TryTakeOverAsync(LiveGuest? arrived)
     {
         try
         {
-            await ((await SourceAsync())?.AskPeerAsync(new PeerStep.Yield(Disks, hasArrived || Work.Note.HasStarted, Quit: Work.Note.HasStarted)) ?? Task.CompletedTask);
+            if (await SourceAsync() is { } source)
+            {
+                if (Work.Note.HasStarted && !await OutlivesAnswerAsync(source, arrived))
+                {
+                    return false;
+                }
+                await source.AskPeerAsync(new PeerStep.Yield(Disks, arrived is not null || Work.Note.HasStarted, Quit: Work.Note.HasStarted));
+            }
             foreach (var disk in Waiting)
             {
                 await Host.Volumes.TurnAsync(disk, LayerUse.Top);
@@ -174,6 +175,20 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             await Host.PauseAsync(SourceInterval);
             return false;
         }
+    }
+
+    /// <summary>The other host may answer late. If this QEMU has ended by then, the former one is the only one with the guest, and must not be ended.</summary>
+    async Task<bool> OutlivesAnswerAsync(NodeClient source, LiveGuest? arrived)
+    {
+        await source.StatusAsync();
+        // A held write ends with its QEMU's connection.
+        if (HoldsWrites)
+        {
+            return true;
+        }
+        // Throws if QEMU has ended.
+        await (arrived?.Orders.RunStatusAsync() ?? Task.CompletedTask);
+        return arrived is not null;
     }
 
     async Task LookAtAsync(NodeClient source)
