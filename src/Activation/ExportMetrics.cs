@@ -8,8 +8,10 @@ public sealed class ExportMetrics
 {
     static readonly double[] HoldSeconds = [0.001, 0.002, 0.003, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20];
 
-    readonly Counter<long> requests;
-    readonly Counter<long> bytes;
+    static readonly RequestKind[] Kinds = Enum.GetValues<RequestKind>();
+
+    // Summed here and observed: each request of a guest counts, and a counter would search for its series each time.
+    readonly long[] requests = new long[Kinds.Length], bytes = new long[Kinds.Length];
     readonly Counter<long> failures;
     readonly Counter<long> heldWrites;
     readonly Histogram<double> holds;
@@ -18,8 +20,8 @@ public sealed class ExportMetrics
     /// <param name="meter">The node's own; its name is <c>ovirt-spm</c>.</param>
     public ExportMetrics(Meter meter)
     {
-        requests = meter.CreateCounter<long>("spm_nbd_requests_total", null, "Requests of guests, by kind.");
-        bytes = meter.CreateCounter<long>("spm_nbd_bytes_total", "By", "Bytes guests read, wrote and zeroed, by kind.");
+        meter.CreateObservableCounter("spm_nbd_requests_total", () => Sums(requests, Kinds), null, "Requests of guests, by kind.");
+        meter.CreateObservableCounter("spm_nbd_bytes_total", () => Sums(bytes, Kinds.Except([RequestKind.Flush, RequestKind.Status])), "By", "Bytes guests read, wrote and zeroed, by kind.");
         failures = meter.CreateCounter<long>("spm_nbd_errors_total", null, "Requests answered with an error, by error.");
         heldWrites = meter.CreateCounter<long>("spm_nbd_held_writes_total", null, "Writes that waited past the end of their volume, by how that ended.");
         holds = meter.CreateHistogram(
@@ -28,8 +30,6 @@ public sealed class ExportMetrics
         meter.CreateObservableGauge("spm_nbd_longest_hold_seconds", () => LongestHold.TotalSeconds, "s", "The longest wait of a write since the node started.");
 
         // Prometheus sees no increase in a series that begins with its first event.
-        Begin(requests, "kind", "read", "write", "zero", "trim", "flush", "status");
-        Begin(bytes, "kind", "read", "write", "zero", "trim");
         Begin(failures, "error", [.. Enum.GetValues<NbdError>().Where(error => error != NbdError.None).Select(error => error.ToString())]);
         Begin(heldWrites, "outcome", "grown", "limit", "full", "deactivated", "gone");
     }
@@ -44,13 +44,13 @@ public sealed class ExportMetrics
         }
     }
 
-    internal void Requested(string kind, long lengthBytes)
+    static IEnumerable<Measurement<long>> Sums(long[] sums, IEnumerable<RequestKind> kinds) =>
+        kinds.Select(kind => new Measurement<long>(Volatile.Read(ref sums[(int)kind]), new KeyValuePair<string, object?>("kind", kind.ToString().ToLowerInvariant())));
+
+    internal void Requested(RequestKind kind, long lengthBytes)
     {
-        requests.Add(1, new KeyValuePair<string, object?>("kind", kind));
-        if (lengthBytes > 0)
-        {
-            bytes.Add(lengthBytes, new KeyValuePair<string, object?>("kind", kind));
-        }
+        Interlocked.Increment(ref requests[(int)kind]);
+        Interlocked.Add(ref bytes[(int)kind], Math.Max(0, lengthBytes));
     }
 
     internal void Failed(string error) => failures.Add(1, new KeyValuePair<string, object?>("error", error));

@@ -110,7 +110,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     public async ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone)
     {
-        metrics?.Requested("read", buffer.Length);
+        metrics?.Requested(RequestKind.Read, buffer.Length);
         if (Refusal(offsetBytes, buffer.Length, AnnouncedBytes, NbdError.Invalid) is { } refused)
         {
             return Answer(refused);
@@ -124,10 +124,10 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         var inside = (int)Math.Clamp(live.AllocatedBytes - offsetBytes, 0, buffer.Length);
         try
         {
-            var done = 0;
-            foreach (var piece in live.Locate(Math.Min(offsetBytes, live.AllocatedBytes), inside))
+            for (var done = 0; done < inside;)
             {
                 gone.ThrowIfCancellationRequested();
+                var piece = live.FirstPiece(offsetBytes + done, inside - done);
                 await piece.Device.ReadAsync(piece.DeviceOffsetBytes, buffer.Slice(done, (int)piece.LengthBytes));
                 done += (int)piece.LengthBytes;
             }
@@ -142,32 +142,16 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         return NbdError.None;
     }
 
-    public async ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone)
+    public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone)
     {
-        metrics?.Requested("write", data.Length);
-        await AwaitTurnAsync(gone);
-        if (RefusalOfChange(offsetBytes, data.Length, NbdError.NoSpace) is { } refused)
-        {
-            return Answer(refused);
-        }
-
-        if (offsetBytes + data.Length > table.AllocatedBytes && await held.WaitAsync(offsetBytes + data.Length, data.Length, gone) is var error and not NbdError.None)
-        {
-            return Answer(error);
-        }
-
-        var done = 0;
-        return await ChangeAsync(offsetBytes, data.Length, gone, piece =>
-        {
-            var bytes = data.Slice(done, (int)piece.LengthBytes);
-            done += bytes.Length;
-            return fua ? piece.Device.WriteDurableAsync(piece.DeviceOffsetBytes, bytes) : piece.Device.WriteAsync(piece.DeviceOffsetBytes, bytes);
-        });
+        metrics?.Requested(RequestKind.Write, data.Length);
+        var write = new VolumeChange(fua ? VolumeChange.Verb.WriteDurable : VolumeChange.Verb.Write, offsetBytes, data.Length, data);
+        return standby is { } waiting ? WriteInTurnAsync(write, waiting, gone) : WriteAsync(write, gone);
     }
 
     public async ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone)
     {
-        metrics?.Requested("zero", lengthBytes);
+        metrics?.Requested(RequestKind.Zero, lengthBytes);
         await AwaitTurnAsync(gone);
         if (RefusalOfChange(offsetBytes, lengthBytes, NbdError.NoSpace) is { } refused)
         {
@@ -187,14 +171,13 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return Answer(error);
         }
 
-        var mayPunch = !flags.HasFlag(NbdCommandFlags.NoHole);
-        var done = await ChangeAsync(offsetBytes, lengthBytes, gone, piece => piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch));
+        var done = await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? VolumeChange.Verb.Zero : VolumeChange.Verb.ZeroPunch, offsetBytes, lengthBytes), gone);
         return done == NbdError.None && flags.HasFlag(NbdCommandFlags.ForceUnitAccess) ? await FlushAsync(gone) : done;
     }
 
     public async ValueTask<NbdError> TrimAsync(long offsetBytes, long lengthBytes, bool fua, CancellationToken gone)
     {
-        metrics?.Requested("trim", lengthBytes);
+        metrics?.Requested(RequestKind.Trim, lengthBytes);
         if (RefusalOfChange(offsetBytes, lengthBytes, NbdError.Invalid) is { } refused)
         {
             return Answer(refused);
@@ -206,13 +189,13 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return NbdError.None;
         }
 
-        var done = await ChangeAsync(offsetBytes, inside, gone, piece => piece.Device.DiscardAsync(piece.DeviceOffsetBytes, piece.LengthBytes));
+        var done = await ChangeAsync(new(VolumeChange.Verb.Discard, offsetBytes, inside), gone);
         return done == NbdError.None && fua ? await FlushAsync(gone) : done;
     }
 
     public async ValueTask<NbdError> FlushAsync(CancellationToken gone)
     {
-        metrics?.Requested("flush", 0);
+        metrics?.Requested(RequestKind.Flush, 0);
         try
         {
             // C7: what is held has not been answered, so it is none of this flush's business.
@@ -231,7 +214,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     public IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax)
     {
-        metrics?.Requested("status", 0);
+        metrics?.Requested(RequestKind.Status, 0);
         var inside = Math.Clamp(table.AllocatedBytes - offsetBytes, 0, lengthBytes);
         var extents = new List<NbdExtent>(2);
         if (inside > 0)
@@ -269,7 +252,21 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         }
     }
 
-    async ValueTask<NbdError> ChangeAsync(long offsetBytes, long lengthBytes, CancellationToken gone, Func<VolumeSegment, ValueTask> change)
+    async ValueTask<NbdError> WriteInTurnAsync(VolumeChange write, Standby waiting, CancellationToken gone)
+    {
+        await AwaitTurnAsync(waiting, gone);
+        return await WriteAsync(write, gone);
+    }
+
+    ValueTask<NbdError> WriteAsync(in VolumeChange write, CancellationToken gone) =>
+        RefusalOfChange(write.OffsetBytes, write.LengthBytes, NbdError.NoSpace) is { } refused ? new(Answer(refused))
+        : write.OffsetBytes + write.LengthBytes > table.AllocatedBytes ? WriteWhenGrownAsync(write, gone)
+        : ChangeAsync(write, gone);
+
+    async ValueTask<NbdError> WriteWhenGrownAsync(VolumeChange write, CancellationToken gone) =>
+        await held.WaitAsync(write.OffsetBytes + write.LengthBytes, write.Data.Length, gone) is var error and not NbdError.None ? Answer(error) : await ChangeAsync(write, gone);
+
+    async ValueTask<NbdError> ChangeAsync(VolumeChange change, CancellationToken gone)
     {
         if (!issued.TryBegin())
         {
@@ -284,9 +281,10 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 return Answer(NbdError.NotPermitted);
             }
             var live = table;
-            var pieces = live.Locate(offsetBytes, lengthBytes);
-            foreach (var piece in lengthBytes <= StepBytes ? pieces : pieces.SelectMany(Steps))
+            for (var done = 0L; done < change.LengthBytes;)
             {
+                var piece = live.FirstPiece(change.OffsetBytes + done, change.LengthBytes - done);
+                piece = piece.LengthBytes > StepBytes ? piece with { LengthBytes = StepBytes } : piece;
                 // The client sends it again after reconnecting: an old copy that lands later would undo what came after.
                 gone.ThrowIfCancellationRequested();
                 if (!live.Contains(piece))
@@ -297,9 +295,9 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 // Asked here, not when the request came: it may have waited for space, or for the step before, beyond the deadline.
                 if (options.Issue is not { } issue)
                 {
-                    await change(piece);
+                    await change.Begin(piece, done);
                 }
-                else if (issue(() => change(piece)) is { } issuing)
+                else if (issue(VolumeChange.Beginning(change, piece, done)) is { } issuing)
                 {
                     await issuing;
                 }
@@ -307,6 +305,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 {
                     return Answer(NbdError.ShuttingDown);
                 }
+                done += piece.LengthBytes;
             }
 
             return NbdError.None;
@@ -318,14 +317,6 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         finally
         {
             issued.End();
-        }
-    }
-
-    static IEnumerable<VolumeSegment> Steps(VolumeSegment piece)
-    {
-        for (long done = 0; done < piece.LengthBytes; done += StepBytes)
-        {
-            yield return piece with { DeviceOffsetBytes = piece.DeviceOffsetBytes + done, LengthBytes = Math.Min(StepBytes, piece.LengthBytes - done) };
         }
     }
 

@@ -32,6 +32,28 @@ public sealed class VolumeExportTests : IDisposable
     }
 
     [Fact]
+    public async Task Each_piece_of_a_forced_write_gets_its_own_bytes_and_asks_the_fence()
+    {
+        var allowed = 3;
+        var export = Volume(new("v", 512 * KiB) { Issue = write => allowed-- > 0 ? write() : null });
+        byte[] first = [.. Filled(KiB, 1), .. Filled(2 * KiB, 2)];
+        Assert.Equal(NbdError.None, await export.WriteAsync(63 * KiB, first, fua: true, default));
+        Assert.Equal(NbdError.ShuttingDown, await export.WriteAsync(63 * KiB, Filled(3 * KiB, 3), fua: false, default));
+        Assert.Equal(["durable 130048 1024", "durable 262144 2048", "write 130048 1024"], device.Calls);
+        Assert.Equal(Filled(2 * KiB, 2), device.Bytes[(256 * KiB)..(258 * KiB)]);
+    }
+
+    [Fact]
+    public async Task R13_no_call_to_the_device_is_longer_than_a_step()
+    {
+        const int MiB = KiB * KiB;
+        var large = new MemoryDevice(40 * MiB);
+        var export = new VolumeExport(new("v", 35 * MiB), new([new(large, 4 * MiB, 34 * MiB), new(large, 0, MiB)], 1, 1), 512, spm, clock);
+        Assert.Equal(NbdError.None, await export.WriteZeroesAsync(MiB, 34 * MiB, NbdCommandFlags.NoHole, default));
+        Assert.Equal([$"zero {5 * MiB} {32 * MiB}", $"zero {37 * MiB} {MiB}", $"zero 0 {MiB}"], large.Calls);
+    }
+
+    [Fact]
     public async Task The_write_of_an_arriving_guest_waits_for_its_turn_however_long_that_takes()
     {
         var export = Volume();

@@ -92,10 +92,10 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         var header = new byte[NbdRequest.SizeBytes];
         while (true)
         {
-            // A header nearly always comes in one piece, and this way costs less.
-            if (await stream.ReadAsync(header, gone.Token) is var begun and < NbdRequest.SizeBytes)
+            // Here and not by ReadExactlyAsync, which would be one more step to wake for each request.
+            for (Memory<byte> rest = header; !rest.IsEmpty;)
             {
-                await stream.ReadExactlyAsync(header.AsMemory(begun), gone.Token);
+                rest = Behind(rest, await stream.ReadAsync(rest, gone.Token));
             }
 
             if (!NbdRequest.TryParse(header, out var request))
@@ -121,12 +121,14 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
             }
 
             IMemoryOwner<byte>? buffer = null;
+            Memory<byte> data;
             try
             {
                 buffer = carried > 0 && error == NbdError.None ? options.Memory.Rent((int)carried) : null;
-                if (buffer is not null && request.Command == NbdCommand.Write)
+                data = buffer is null ? default : buffer.Memory[..(int)carried];
+                for (var rest = request.Command == NbdCommand.Write ? data : default; !rest.IsEmpty;)
                 {
-                    await stream.ReadExactlyAsync(buffer.Memory[..(int)carried], gone.Token);
+                    rest = Behind(rest, await stream.ReadAsync(rest, gone.Token));
                 }
             }
             catch
@@ -136,11 +138,13 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 throw;
             }
 
-            _ = HandleAsync(request, error, buffer, carried, replies);
+            _ = HandleAsync(request, error, buffer, data, replies);
         }
     }
 
-    async Task HandleAsync(NbdRequest request, NbdError error, IMemoryOwner<byte>? buffer, long carried, NbdReplies replies)
+    static Memory<byte> Behind(Memory<byte> wanted, int readBytes) => readBytes > 0 ? wanted[readBytes..] : throw new EndOfStreamException();
+
+    async Task HandleAsync(NbdRequest request, NbdError error, IMemoryOwner<byte>? buffer, Memory<byte> data, NbdReplies replies)
     {
         try
         {
@@ -157,7 +161,6 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 return;
             }
 
-            var data = buffer is null ? default : buffer.Memory[..(int)carried];
             try
             {
                 error = error == NbdError.None ? await PerformAsync(request, data) : error;
@@ -181,7 +184,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         finally
         {
             buffer?.Dispose();
-            inFlight.Leave(carried);
+            inFlight.Leave(data.Length);
         }
     }
 

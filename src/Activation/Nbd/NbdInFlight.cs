@@ -15,31 +15,28 @@ internal sealed class NbdInFlight(int requestsMax, long bytesMax)
 
     /// <summary>Takes a place, waiting for one. Only the connection's reader calls this.</summary>
     /// <returns>False once closed: what still comes from this client is not begun.</returns>
-    public async ValueTask<bool> TryEnterAsync(long lengthBytes)
+    public ValueTask<bool> TryEnterAsync(long lengthBytes)
     {
-        while (true)
+        Task wait;
+        lock (guard)
         {
-            Task wait;
-            lock (guard)
+            if (closed)
             {
-                if (closed)
-                {
-                    return false;
-                }
-
-                if (requests < requestsMax && (bytes + lengthBytes <= bytesMax || bytes == 0))
-                {
-                    requests++;
-                    bytes += lengthBytes;
-                    return true;
-                }
-
-                room = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                wait = room.Task;
+                return new(false);
             }
 
-            await wait;
+            if (requests < requestsMax && (bytes + lengthBytes <= bytesMax || bytes == 0))
+            {
+                requests++;
+                bytes += lengthBytes;
+                return new(true);
+            }
+
+            room = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            wait = room.Task;
         }
+
+        return TryAgainAsync(wait, lengthBytes);
     }
 
     public void Leave(long lengthBytes)
@@ -67,5 +64,11 @@ internal sealed class NbdInFlight(int requestsMax, long bytesMax)
                 drained.TrySetResult();
             }
         }
+    }
+
+    async ValueTask<bool> TryAgainAsync(Task wait, long lengthBytes)
+    {
+        await wait;
+        return await TryEnterAsync(lengthBytes);
     }
 }

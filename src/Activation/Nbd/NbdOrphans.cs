@@ -13,19 +13,10 @@ namespace OvirtSpm.Activation.Nbd;
 internal sealed class NbdOrphans
 {
     readonly Lock guard = new();
-    Task pending = Task.CompletedTask;
+    volatile Task pending = Task.CompletedTask;
 
     /// <summary>Completes when everything left behind until now has returned.</summary>
-    public Task Returned
-    {
-        get
-        {
-            lock (guard)
-            {
-                return pending;
-            }
-        }
-    }
+    public Task Returned => pending;
 
     public void Add(Task drained)
     {

@@ -16,30 +16,19 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
     readonly byte[] scratch = new byte[32 + CopyMax];
 
     // Each answer waits for the one before and goes on, on the thread that sent that. A semaphore would wake another thread.
-    Task last = Task.CompletedTask;
+    readonly Lock guard = new();
+    readonly Queue<TaskCompletionSource> waiting = [];
+    bool isSending;
 
     public Task ErrorAsync(in NbdRequest request, NbdError error) =>
-        session.StructuredReplies && request.Command is NbdCommand.Read or NbdCommand.BlockStatus
-            ? ChunkErrorAsync(request.Cookie, error)
-            : SimpleAsync(request.Cookie, error);
+        SendAsync(new(request, session.StructuredReplies && request.Command is NbdCommand.Read or NbdCommand.BlockStatus ? NbdChunk.Error : null, error, default));
 
-    public Task DoneAsync(in NbdRequest request) => SimpleAsync(request.Cookie, NbdError.None);
+    public Task DoneAsync(in NbdRequest request) => SendAsync(new(request, null, NbdError.None, default));
 
-    public Task DataAsync(NbdRequest request, ReadOnlyMemory<byte> data) => SendAsync(
-        header =>
-        {
-            if (!session.StructuredReplies)
-            {
-                return Simple(header, request.Cookie, NbdError.None);
-            }
+    public Task DataAsync(in NbdRequest request, ReadOnlyMemory<byte> data) =>
+        SendAsync(new(request, session.StructuredReplies ? NbdChunk.OffsetData : null, NbdError.None, data));
 
-            var length = Chunk(header, NbdChunk.OffsetData, request.Cookie, 8 + data.Length);
-            BinaryPrimitives.WriteUInt64BigEndian(header[length..], request.Offset);
-            return length + 8;
-        },
-        data);
-
-    public Task StatusAsync(NbdRequest request, IReadOnlyList<NbdExtent> extents)
+    public Task StatusAsync(in NbdRequest request, IReadOnlyList<NbdExtent> extents)
     {
         var payload = new byte[8 * extents.Count];
         for (var i = 0; i < extents.Count; i++)
@@ -48,69 +37,94 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
             BinaryPrimitives.WriteUInt32BigEndian(payload.AsSpan(8 * i + 4), (uint)extents[i].State);
         }
 
-        return SendAsync(
-            header =>
-            {
-                var length = Chunk(header, NbdChunk.BlockStatus, request.Cookie, 4 + payload.Length);
-                BinaryPrimitives.WriteUInt32BigEndian(header[length..], NbdProtocol.BaseAllocationId);
-                return length + 4;
-            },
-            payload);
+        return SendAsync(new(request, NbdChunk.BlockStatus, NbdError.None, payload));
     }
 
-    Task SimpleAsync(ulong cookie, NbdError error) => SendAsync(header => Simple(header, cookie, error), default);
-
-    Task ChunkErrorAsync(ulong cookie, NbdError error) => SendAsync(
-        header =>
-        {
-            var length = Chunk(header, NbdChunk.Error, cookie, 6);
-            BinaryPrimitives.WriteUInt32BigEndian(header[length..], (uint)error);
-            BinaryPrimitives.WriteUInt16BigEndian(header[(length + 4)..], 0);
-            return length + 6;
-        },
-        default);
-
-    static int Simple(Span<byte> header, ulong cookie, NbdError error)
+    async Task SendAsync(Reply reply)
     {
-        BinaryPrimitives.WriteUInt32BigEndian(header, NbdProtocol.SimpleReplyMagic);
-        BinaryPrimitives.WriteUInt32BigEndian(header[4..], (uint)error);
-        BinaryPrimitives.WriteUInt64BigEndian(header[8..], cookie);
-        return 16;
-    }
-
-    static int Chunk(Span<byte> header, NbdChunk type, ulong cookie, int payloadBytes)
-    {
-        BinaryPrimitives.WriteUInt32BigEndian(header, NbdProtocol.ChunkMagic);
-        // One chunk answers each request.
-        BinaryPrimitives.WriteUInt16BigEndian(header[4..], 1);
-        BinaryPrimitives.WriteUInt16BigEndian(header[6..], (ushort)type);
-        BinaryPrimitives.WriteUInt64BigEndian(header[8..], cookie);
-        BinaryPrimitives.WriteUInt32BigEndian(header[16..], (uint)payloadBytes);
-        return 20;
-    }
-
-    delegate int HeaderWriter(Span<byte> header);
-
-    async Task SendAsync(HeaderWriter write, ReadOnlyMemory<byte> data)
-    {
-        var sent = new TaskCompletionSource();
-        await Interlocked.Exchange(ref last, sent.Task);
+        await TurnAsync();
         try
         {
-            var length = write(scratch);
-            if (data.Length <= CopyMax)
+            var length = reply.WriteHeader(scratch);
+            if (reply.Data.Length <= CopyMax)
             {
-                data.Span.CopyTo(scratch.AsSpan(length));
-                await stream.WriteAsync(scratch.AsMemory(0, length + data.Length));
+                reply.Data.Span.CopyTo(scratch.AsSpan(length));
+                await stream.WriteAsync(scratch.AsMemory(0, length + reply.Data.Length));
                 return;
             }
 
             await stream.WriteAsync(scratch.AsMemory(0, length));
-            await stream.WriteAsync(data);
+            await stream.WriteAsync(reply.Data);
         }
         finally
         {
-            sent.SetResult();
+            Next()?.SetResult();
+        }
+    }
+
+    Task TurnAsync()
+    {
+        lock (guard)
+        {
+            if (!isSending)
+            {
+                isSending = true;
+                return Task.CompletedTask;
+            }
+
+            var turn = new TaskCompletionSource();
+            waiting.Enqueue(turn);
+            return turn.Task;
+        }
+    }
+
+    TaskCompletionSource? Next()
+    {
+        lock (guard)
+        {
+            isSending = waiting.TryDequeue(out var next);
+            return next;
+        }
+    }
+
+    /// <param name="Chunk">Null for a simple reply.</param>
+    readonly record struct Reply(NbdRequest Request, NbdChunk? Chunk, NbdError Error, ReadOnlyMemory<byte> Data)
+    {
+        /// <returns>Its length: all that comes before <see cref="Data"/>.</returns>
+        public int WriteHeader(Span<byte> header)
+        {
+            BinaryPrimitives.WriteUInt64BigEndian(header[8..], Request.Cookie);
+            if (Chunk is not { } type)
+            {
+                BinaryPrimitives.WriteUInt32BigEndian(header, NbdProtocol.SimpleReplyMagic);
+                BinaryPrimitives.WriteUInt32BigEndian(header[4..], (uint)Error);
+                return 16;
+            }
+
+            var length = WriteChunkFields(type, header[20..]);
+            BinaryPrimitives.WriteUInt32BigEndian(header, NbdProtocol.ChunkMagic);
+            // One chunk answers each request.
+            BinaryPrimitives.WriteUInt16BigEndian(header[4..], 1);
+            BinaryPrimitives.WriteUInt16BigEndian(header[6..], (ushort)type);
+            BinaryPrimitives.WriteUInt32BigEndian(header[16..], (uint)(length + Data.Length));
+            return 20 + length;
+        }
+
+        int WriteChunkFields(NbdChunk type, Span<byte> payload)
+        {
+            switch (type)
+            {
+                case NbdChunk.OffsetData:
+                    BinaryPrimitives.WriteUInt64BigEndian(payload, Request.Offset);
+                    return 8;
+                case NbdChunk.BlockStatus:
+                    BinaryPrimitives.WriteUInt32BigEndian(payload, NbdProtocol.BaseAllocationId);
+                    return 4;
+                default:
+                    BinaryPrimitives.WriteUInt32BigEndian(payload, (uint)Error);
+                    BinaryPrimitives.WriteUInt16BigEndian(payload[4..], 0);
+                    return 6;
+            }
         }
     }
 }

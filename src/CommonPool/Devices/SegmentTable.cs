@@ -57,23 +57,25 @@ public sealed class SegmentTable
     /// <exception cref="ArgumentOutOfRangeException">The range reaches outside the allocated part.</exception>
     public IEnumerable<VolumeSegment> Locate(long offsetBytes, long lengthBytes)
     {
-        if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > AllocatedBytes - lengthBytes)
+        CheckRange(offsetBytes, lengthBytes);
+        for (var done = 0L; done < lengthBytes;)
         {
-            throw new ArgumentOutOfRangeException(nameof(offsetBytes), $"{lengthBytes} bytes at {offsetBytes} are not inside the {AllocatedBytes} allocated bytes.");
+            var piece = FirstPiece(offsetBytes + done, lengthBytes - done);
+            done += piece.LengthBytes;
+            yield return piece;
         }
+    }
 
-        var index = Array.BinarySearch(starts, offsetBytes);
+    /// <summary>The first of <see cref="Locate"/>'s pieces, of a range that is not empty. It allocates nothing: each request of a guest asks.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The range reaches outside the allocated part.</exception>
+    public VolumeSegment FirstPiece(long offsetBytes, long lengthBytes)
+    {
+        ArgumentOutOfRangeException.ThrowIfZero(lengthBytes);
+        CheckRange(offsetBytes, lengthBytes);
+        var index = starts.AsSpan().BinarySearch(offsetBytes);
         index = index < 0 ? ~index - 1 : index;
-        while (lengthBytes > 0)
-        {
-            var segment = segments[index];
-            var inside = offsetBytes - starts[index];
-            var length = Math.Min(lengthBytes, segment.LengthBytes - inside);
-            yield return new(segment.Device, segment.DeviceOffsetBytes + inside, length);
-            offsetBytes += length;
-            lengthBytes -= length;
-            index++;
-        }
+        var (segment, inside) = (segments[index], offsetBytes - starts[index]);
+        return new(segment.Device, segment.DeviceOffsetBytes + inside, Math.Min(lengthBytes, segment.LengthBytes - inside));
     }
 
     /// <summary>R12: does every byte allocated here lie at the same place in <paramref name="next"/>?</summary>
@@ -113,6 +115,14 @@ public sealed class SegmentTable
         }
 
         return false;
+    }
+
+    void CheckRange(long offsetBytes, long lengthBytes)
+    {
+        if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > AllocatedBytes - lengthBytes)
+        {
+            throw new ArgumentOutOfRangeException(nameof(offsetBytes), $"{lengthBytes} bytes at {offsetBytes} are not inside the {AllocatedBytes} allocated bytes.");
+        }
     }
 
     static void Check(VolumeSegment segment, List<VolumeSegment> before)

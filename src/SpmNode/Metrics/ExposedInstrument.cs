@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Prometheus;
@@ -9,10 +8,9 @@ namespace OvirtSpm.SpmNode.Metrics;
 sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
 {
     readonly Lock making = new();
-    readonly ConcurrentDictionary<string, Counter.Child> series = [];
     volatile Metric? metric;
 
-    /// <summary>Null unless the instrument is observed.</summary>
+    /// <summary>Null unless the instrument is an observed gauge.</summary>
     Gauge? gauge;
 
     /// <summary>Label values of the series that the last two readings gave; empty unless the instrument is observed.</summary>
@@ -27,12 +25,6 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         }
         // The tags of the first measurement are the metric's labels: an instrument with tags begins with 0 for each known value.
         var into = metric ?? Make([.. tags.ToArray().Select(tag => tag.Key)]);
-        if (into is { Counter: { } counter, Labels: [var label] })
-        {
-            // Twice for each request of a guest: prometheus-net's own search for the series would be a twentieth of its cost.
-            series.GetOrAdd(ValueOf(label, tags), static (labelled, counter) => counter.WithLabels(labelled), counter).Inc(value);
-            return;
-        }
         var values = into.Labels.Length == 0 ? [] : new string[into.Labels.Length];
         for (var at = 0; at < values.Length; at++)
         {
@@ -79,7 +71,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
             return metric ??= instrument switch
             {
                 Histogram<double> of => OfHistogram(of, labels),
-                { IsObservable: true } => OfGauge(labels),
+                { IsObservable: true } and not ObservableCounter<long> => OfGauge(labels),
                 _ => OfCounter(labels),
             };
         }
@@ -90,7 +82,9 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
     Metric OfCounter(string[] labels)
     {
         var counter = factory.CreateCounter(instrument.Name.EndsWith("_total", StringComparison.Ordinal) ? instrument.Name : $"{instrument.Name}_total", Help, labels);
-        return new(labels, (values, value) => counter.WithLabels(values).Inc(value), counter);
+        return instrument.IsObservable
+            ? new(labels, (values, sum) => counter.WithLabels(values).IncTo(sum))
+            : new(labels, (values, value) => counter.WithLabels(values).Inc(value));
     }
 
     Metric OfHistogram(Histogram<double> histogram, string[] labels)
@@ -110,5 +104,5 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         });
     }
 
-    sealed record Metric(string[] Labels, Action<string[], double> Record, Counter? Counter = null);
+    sealed record Metric(string[] Labels, Action<string[], double> Record);
 }

@@ -49,7 +49,7 @@ public sealed class FirstScrapeTests : IDisposable
         metrics.Committed(TimeSpan.FromMilliseconds(4), requests: 2);
         metrics.Extended("done");
         metrics.LeaseRenewal.Record(0.001);
-        exports.Requested("write", 4096);
+        exports.Requested(RequestKind.Write, 4096);
         exports.Failed("NoSpace");
         exports.Held(TimeSpan.FromMilliseconds(4), "grown");
         guests.ExtendLatency.Record(0.004);

@@ -22,6 +22,16 @@ public sealed class MetricsPageTests : IDisposable
 
     static List<ExpositionReader.Sample> Of(ExpositionReader.Page page, string name) => [.. page.Samples.Where(sample => sample.Name == name)];
 
+    [Fact]
+    public void An_observed_sum_is_a_counter_and_is_not_added_to_itself()
+    {
+        var sum = 5L;
+        meter.CreateObservableCounter("spm_c_total", () => sum);
+        Assert.Contains("# TYPE spm_c_total counter\nspm_c_total 5\n", page.Read());
+        sum = 7;
+        Assert.Equal(7, Assert.Single(Of(Read(), "spm_c_total")).Value);
+    }
+
     /// Released: Prometheus has series of this very name and these labels.
     [Fact]
     public void A_counter_and_a_histogram_are_called_as_their_instruments()
