@@ -17,7 +17,6 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
     const int HugePageBytes = 2 << 20;
 
     readonly AlignedBufferPool? pool;
-    readonly Lock guard = new();
     byte* start;
     int references;
     bool rented;
@@ -54,60 +53,49 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
     public override void Unpin() => Release();
 
     /// <summary>Keeps the memory alive until <see cref="Release"/>.</summary>
-    internal void Retain()
-    {
-        lock (guard)
-        {
-            ObjectDisposedException.ThrowIf(references == 0, this);
-            references++;
-        }
-    }
+    internal void Retain() => ObjectDisposedException.ThrowIf(Count(+1) == 0, this);
 
     internal void Release()
     {
-        lock (guard)
+        var before = Count(-1);
+        if (before == 0)
         {
-            if (references == 0)
-            {
-                throw new InvalidOperationException("A buffer was given back more often than it was taken: two owners of the same memory.");
-            }
-
-            if (--references > 0)
-            {
-                return;
-            }
+            throw new InvalidOperationException("A buffer was given back more often than it was taken: two owners of the same memory.");
         }
 
-        if (pool is null || !pool.TakeBack(this))
+        if (before == 1 && (pool is null || !pool.TakeBack(this)))
         {
             Free();
         }
     }
 
+    /// <summary>Only for whoever has just made it, or taken it from a pool: nobody else has it then.</summary>
     internal AlignedBuffer Rented()
     {
-        lock (guard)
-        {
-            references = 1;
-            rented = true;
-        }
-
+        Volatile.Write(ref references, 1);
+        Volatile.Write(ref rented, true);
         return this;
     }
 
     protected override void Dispose(bool disposing)
     {
-        lock (guard)
+        if (Interlocked.Exchange(ref rented, false))
         {
-            if (!rented)
-            {
-                return;
-            }
-
-            rented = false;
+            Release();
         }
+    }
 
-        Release();
+    /// <returns>The references before. None stay none: the memory is the pool's again.</returns>
+    int Count(int change)
+    {
+        while (true)
+        {
+            var before = Volatile.Read(ref references);
+            if (before == 0 || Interlocked.CompareExchange(ref references, before + change, before) == before)
+            {
+                return before;
+            }
+        }
     }
 
     /// <summary>In a huge page a MiB is one piece for the kernel and the device, not 256.</summary>

@@ -23,6 +23,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     readonly List<TaskCompletionSource> drains = [];
     readonly int threads;
     readonly bool inline;
+    readonly Action<DeviceRequest, Exception?> finishAndLeave;
     int outstandingWrites;
     long writingTicks;
 
@@ -38,6 +39,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         this.threads = threads;
         this.inline = inline;
         running = threads;
+        finishAndLeave = FinishAndLeave;
         // R7: the description, and the lock on it, stay until this lane has done its last I/O, whoever closes the device meanwhile.
         var held = false;
         handle.DangerousAddRef(ref held);
@@ -210,7 +212,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         }
         else
         {
-            new RingRequest(ring, RingPlaces!, handle.Descriptor, device, request, FinishAndLeave).Begin();
+            new RingRequest(ring, RingPlaces!, handle.Descriptor, device, request, finishAndLeave).Begin();
         }
 
         return request.Done;
@@ -263,7 +265,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         {
             lock (guard)
             {
-                if (--outstandingWrites == 0)
+                if (--outstandingWrites == 0 && drains.Count > 0)
                 {
                     drained = [.. drains];
                     drains.Clear();

@@ -48,6 +48,23 @@ public class AlignedBufferTests
     }
 
     [Fact]
+    public void Memory_that_many_threads_hold_comes_back_once_and_cannot_be_held_then()
+    {
+        using var pool = new AlignedBufferPool();
+        var buffer = pool.RentAligned(4096);
+        Parallel.For(0, 200_000, _ =>
+        {
+            buffer.Retain();
+            buffer.Release();
+        });
+        Assert.Equal(0, pool.IdleBytes);
+        ((IDisposable)buffer).Dispose();
+        Assert.Throws<ObjectDisposedException>(buffer.Retain);
+        Assert.Throws<InvalidOperationException>(buffer.Release);
+        Assert.Equal(4096, pool.IdleBytes);
+    }
+
+    [Fact]
     public void Idle_memory_is_bounded()
     {
         using var pool = new AlignedBufferPool(idleBytesMax: 8192);

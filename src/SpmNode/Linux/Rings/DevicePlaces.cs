@@ -30,6 +30,10 @@ sealed class DevicePlaces(int requestsMax, long bytesMax)
         {
             requests--;
             bytes -= lengthBytes;
+            if (waiting.Count == 0)
+            {
+                return;
+            }
         }
         while (Next() is { } given)
         {

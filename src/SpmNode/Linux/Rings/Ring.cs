@@ -18,9 +18,10 @@ sealed class Ring
 
     readonly RingQueues queues;
     readonly int alarm;
-    readonly Dictionary<long, Action<int>> calls = [];
+    readonly Dictionary<long, IRingCall> calls = [];
     readonly Lock guard = new();
     readonly Queue<Action> turns = [];
+    Action? deferred;
     long lastTicket = Woken;
     int deviceRequests;
     bool isClosed, sleeps, hasEnded;
@@ -42,6 +43,9 @@ sealed class Ring
 
     /// <summary>On the ring's thread: requests are in a device, or wait for a place there.</summary>
     public bool AwaitsDevice => deviceRequests > 0;
+
+    /// <inheritdoc cref="RingQueues.IsModern"/>
+    public bool IsModern => queues.IsModern;
 
     /// <returns>Null where rings can be had.</returns>
     public static string? WhyNot()
@@ -88,15 +92,14 @@ sealed class Ring
     }
 
     /// <summary>On the ring's thread. Descriptor and memory must stay until the call has returned.</summary>
-    /// <param name="returned">Gets the kernel's result: an errno is below 0.</param>
     /// <returns>Names the call for <see cref="Cancel"/>.</returns>
-    public long Call(Submission call, Action<int> returned)
+    public long Call(Submission call, IRingCall caller)
     {
         if (current != this)
         {
             throw new InvalidOperationException("An io_uring is used by another thread than its own.");
         }
-        calls.Add(call.Ticket = ++lastTicket, returned);
+        calls.Add(call.Ticket = ++lastTicket, caller);
         queues.Add(call);
         return call.Ticket;
     }
@@ -115,6 +118,9 @@ sealed class Ring
     /// <summary>Goes on, on the ring's thread, behind the completions that are there.</summary>
     /// <exception cref="ObjectDisposedException">The ring has ended.</exception>
     public Turn TurnAsync() => new(this);
+
+    /// <summary>On the ring's thread, for its one reader: goes on behind the completions that are there and the turns that they ask for.</summary>
+    public void Defer(Action last) => deferred = last;
 
     /// <summary>From any thread. The ring ends when nothing is under way.</summary>
     public void Close() => TryPost(() => isClosed = true);
@@ -149,9 +155,9 @@ sealed class Ring
             Volatile.Write(ref sleeps, false);
             while (queues.TryTake(out var completion))
             {
-                if (calls.Remove(completion.Ticket, out var returned))
+                if (calls.Remove(completion.Ticket, out var caller))
                 {
-                    returned(completion.Result);
+                    caller.Returned(completion.Result);
                 }
                 else if (completion.Ticket == Woken)
                 {
@@ -172,6 +178,10 @@ sealed class Ring
             lock (guard)
             {
                 if (!turns.TryDequeue(out turn))
+                {
+                    (turn, deferred) = (deferred, null);
+                }
+                if (turn is null)
                 {
                     hasEnded = isClosed && calls.Count == 0 && deviceRequests == 0;
                     return sleeps = !hasEnded;

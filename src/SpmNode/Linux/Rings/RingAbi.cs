@@ -10,6 +10,7 @@ static class RingAbi
     public const uint IORING_SETUP_SINGLE_ISSUER = 1 << 12, IORING_SETUP_DEFER_TASKRUN = 1 << 13;
     public const uint IORING_FEAT_NATIVE_WORKERS = 1 << 9, IORING_FEAT_NO_IOWAIT = 1 << 17;
     public const uint IORING_ENTER_GETEVENTS = 1, IORING_ENTER_NO_IOWAIT = 1 << 7;
+    public const ushort IORING_RECVSEND_POLL_FIRST = 1;
     public const int IORING_FSYNC_DATASYNC = 1;
     public const long IORING_OFF_SQ_RING = 0, IORING_OFF_SQES = 0x10000000;
     public const int PROT_READ = 1, PROT_WRITE = 2, MAP_SHARED = 1;
@@ -38,6 +39,7 @@ static class RingAbi
     public struct Submission
     {
         [FieldOffset(0)] public byte Code;
+        [FieldOffset(2)] public ushort Hints;
         [FieldOffset(4)] public int Descriptor;
         [FieldOffset(8)] public long OffsetBytes;
         [FieldOffset(16)] public long Address;

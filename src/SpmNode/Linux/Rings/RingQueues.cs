@@ -13,18 +13,15 @@ sealed unsafe class RingQueues : IDisposable
     readonly byte* shared;
     readonly Submission* submissions;
 
-    /// <summary>The kernel can be told that a wait is not one for a disk (Linux 6.15).</summary>
-    readonly bool knowsIdling;
-
     /// <param name="plain">Uses nothing that Linux 5.12 does not have.</param>
     /// <exception cref="IOException">The kernel has no io_uring that will do, or refuses it.</exception>
     public RingQueues(bool plain)
     {
         // Completions are handled when this thread asks for them, and do not interrupt it. Such a ring cannot be polled on Linux 6.1.
         descriptor = plain ? -1 : SetUp(IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN, IORING_FEAT_NO_IOWAIT, out layout);
-        knowsIdling = descriptor >= 0;
+        IsModern = descriptor >= 0;
         // R25: only from 5.12 on are the kernel's workers threads of this process, which stop and die with it.
-        descriptor = knowsIdling ? descriptor : SetUp(0, IORING_FEAT_NATIVE_WORKERS, out layout);
+        descriptor = IsModern ? descriptor : SetUp(0, IORING_FEAT_NATIVE_WORKERS, out layout);
         if (descriptor < 0)
         {
             throw new IOException(-descriptor == Errno.EOPNOTSUPP ? "io_uring of Linux 5.12 or later is needed" : $"the kernel refuses io_uring: {Errno.Text(-descriptor)}");
@@ -44,6 +41,9 @@ sealed unsafe class RingQueues : IDisposable
             Word(layout.SubmissionOrderAt + (place * sizeof(uint))) = place;
         }
     }
+
+    /// <summary>Linux 6.15 or later: it can be told that a wait is not one for a disk, and that a socket is likely to be empty.</summary>
+    public bool IsModern { get; }
 
     nuint SharedBytes => Math.Max(layout.SubmissionOrderAt + (layout.Submissions * sizeof(uint)), layout.CompletionsAt + (layout.Completions * (uint)sizeof(Completion)));
 
@@ -88,7 +88,7 @@ sealed unsafe class RingQueues : IDisposable
     /// <param name="forDevice">Only then does the time count as iowait. Else a host with idle guests would look like one that waits for its disks.</param>
     public void Wait(bool forDevice)
     {
-        if (forDevice || knowsIdling)
+        if (forDevice || IsModern)
         {
             Enter(1, IORING_ENTER_GETEVENTS | (forDevice ? 0 : IORING_ENTER_NO_IOWAIT));
             return;

@@ -4,7 +4,7 @@ namespace OvirtSpm.SpmNode.Linux.Rings;
 
 /// <summary>A <see cref="DeviceRequest"/> by a ring, as <see cref="DeviceCalls"/> does it by blocking.</summary>
 /// <param name="finish">Called once, when the kernel has returned the request: with what went wrong, or null.</param>
-sealed class RingRequest(Ring ring, DevicePlaces places, int descriptor, DirectBlockDevice device, DeviceRequest request, Action<DeviceRequest, Exception?> finish)
+sealed class RingRequest(Ring ring, DevicePlaces places, int descriptor, DirectBlockDevice device, DeviceRequest request, Action<DeviceRequest, Exception?> finish) : IRingCall
 {
     public static bool Knows(DeviceVerb verb) => verb is DeviceVerb.Read or DeviceVerb.Write or DeviceVerb.WriteDurable or DeviceVerb.Flush;
 
@@ -29,9 +29,9 @@ sealed class RingRequest(Ring ring, DevicePlaces places, int descriptor, DirectB
                 Code = request.Verb == DeviceVerb.Read ? IORING_OP_READ : IORING_OP_WRITE, Descriptor = descriptor, OffsetBytes = request.OffsetBytes,
                 Address = request.Address, LengthBytes = (int)request.LengthBytes, Flags = request.Verb == DeviceVerb.WriteDurable ? Libc.RWF_DSYNC : 0,
             },
-        Returned);
+        this);
 
-    void Returned(int result)
+    void IRingCall.Returned(int result)
     {
         ring.EndRequest();
         if (result == request.LengthBytes)

@@ -160,10 +160,15 @@ sealed class RingStream : Stream
         }
     }
 
-    Task<int> RoomAsync()
+    Task RoomAsync()
     {
-        var room = new TaskCompletionSource<int>();
-        ring.Call(new() { Code = IORING_OP_POLL_ADD, Descriptor = descriptor, Flags = POLLOUT }, room.SetResult);
+        var room = new Room();
+        ring.Call(new() { Code = IORING_OP_POLL_ADD, Descriptor = descriptor, Flags = POLLOUT }, room);
         return room.Task;
+    }
+
+    sealed class Room : TaskCompletionSource, IRingCall
+    {
+        public void Returned(int result) => SetResult();
     }
 }

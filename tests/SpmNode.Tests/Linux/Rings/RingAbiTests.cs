@@ -15,9 +15,9 @@ public class RingAbiTests
     static readonly (Type Ours, string Theirs, string Fields)[] structures =
     [
         (typeof(RingAbi.Parameters), "io_uring_params", "sq_entries cq_entries flags features sq_off.head sq_off.tail sq_off.array cq_off.head cq_off.tail cq_off.cqes"),
-        (typeof(RingAbi.Submission), "io_uring_sqe", "opcode fd off addr len rw_flags user_data"),
-        (typeof(RingAbi.Submission), "io_uring_sqe", "opcode fd off addr len poll32_events user_data"),
-        (typeof(RingAbi.Submission), "io_uring_sqe", "opcode fd off addr len fsync_flags user_data"),
+        (typeof(RingAbi.Submission), "io_uring_sqe", "opcode ioprio fd off addr len rw_flags user_data"),
+        (typeof(RingAbi.Submission), "io_uring_sqe", "opcode ioprio fd off addr len poll32_events user_data"),
+        (typeof(RingAbi.Submission), "io_uring_sqe", "opcode ioprio fd off addr len fsync_flags user_data"),
         (typeof(RingAbi.Completion), "io_uring_cqe", "user_data res"),
         (typeof(RingAbi.Polled), "pollfd", "fd events"),
         (typeof(ForcedWrites.Call), "iocb", "aio_rw_flags aio_lio_opcode aio_fildes aio_buf aio_nbytes aio_offset"),

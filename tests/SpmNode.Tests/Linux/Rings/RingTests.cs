@@ -57,6 +57,21 @@ public sealed class RingTests : IDisposable
     }
 
     [Fact]
+    public async Task What_is_deferred_comes_behind_the_turns_and_before_the_end()
+    {
+        var (order, ended) = (new List<string>(), new TaskCompletionSource());
+        var ring = Ring.Start(ended.SetResult);
+        ring.TryPost(() =>
+        {
+            ring.Defer(() => order.Add("requests"));
+            ring.Close();
+            ring.TryPost(() => order.Add("answers"));
+        });
+        await ended.Task.WaitAsync(Patience);
+        Assert.Equal(["answers", "requests"], order);
+    }
+
+    [Fact]
     public async Task A_read_that_ends_early_is_an_error_and_gives_its_place_back()
     {
         using var device = DirectBlockDevice.Open(file.Path);
