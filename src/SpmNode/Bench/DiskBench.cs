@@ -3,7 +3,7 @@ using OvirtSpm.SpmNode.Demo;
 namespace OvirtSpm.SpmNode.Bench;
 
 /// <summary>A volume that a real node serves, beside a file without a server and behind other NBD servers, on one file system.</summary>
-/// <remarks>They take turns, and the middle round counts: whatever else the machine does meets all alike. None may keep data in the page cache, as on shared storage.</remarks>
+/// <remarks>They take turns, and the median counts: whatever else the machine does meets all alike. None may keep data in the page cache, as on shared storage.</remarks>
 static class DiskBench
 {
     const long DiskBytes = 1L << 30;
@@ -19,7 +19,8 @@ static class DiskBench
         using var children = new ChildProcesses(run);
         var fio = new Fio(children, DiskBytes);
         await fio.RequireAsync(stop);
-        using var node = await BenchDomain.LeadAsync(run, children, 12L << 30, [], stop);
+        progress("a node joins a pool with the usual timeouts");
+        using var node = await BenchDomain.LeadAsync(run, children, 12L << 30, BenchDomain.UsualTimeout, stop);
         var (file, socket) = (run.At("disk"), await BenchDomain.ServeRawAsync(node, DiskBytes, stop));
         progress($"the node serves by {(await node.Api.StatusAsync(stop)).DataPath?.Nbd}; filling the disks");
         var (bare, ours) = (new Server("bare file", Fio.OnFile(file), null), new Server("spm", Fio.OverNbd(socket), node.Process));
@@ -32,25 +33,35 @@ static class DiskBench
             .. await PeerAsync("nbdkit", at => ["--unix", at, "--foreground", "file", file, "cache=none"]),
             ours,
         ];
-        foreach (var load in loads[..2])
+        foreach (var load in loads)
         {
             // Not counted: the node compiles what it does often.
             await fio.MeasureAsync(ours.Disk, load, time, stop);
         }
+        using var flushed = File.OpenHandle(file, access: FileAccess.Write, share: FileShare.ReadWrite);
         List<DiskBenchResult> results = [];
         for (var round = 1; round <= rounds; round++)
         {
             progress($"round {round} of {rounds}");
-            foreach (var (load, server) in loads.SelectMany(load => servers.Select(server => (load, server))))
+            // Another one begins each round: a disk that limits its rate is slower for whoever comes last.
+            Server[] order = [.. servers[(round % servers.Length)..], .. servers[..(round % servers.Length)]];
+            foreach (var (load, server) in loads.SelectMany(load => order.Select(server => (load, server))))
             {
-                var before = server.Process?.ProcessorTime;
+                // What the turn before left in a cache is not written at this one's cost.
+                RandomAccess.FlushToDisk(flushed);
+                var (before, machine) = (server.Process?.ProcessorTime, MachineTime.Now());
                 var done = await fio.MeasureAsync(server.Disk, load, time, stop);
                 results.Add(new(
-                    server.Name, load.Pattern, load.BlockBytes, load.AtOnce, Math.Round(done.PerSecond), Math.Round(done.P99Milliseconds, 2),
-                    server.Process?.ProcessorTime - before is { } spent ? Math.Round(spent.TotalMicroseconds / done.Requests, 1) : null));
+                    server.Name, load.Pattern, load.BlockBytes, load.AtOnce, done.PerSecond, done.P99Milliseconds,
+                    (server.Process?.ProcessorTime - before)?.TotalMicroseconds / Math.Max(1, done.Requests), MachineTime.Now().StolenPercentSince(machine)));
             }
         }
-        return [.. results.GroupBy(one => (one.Pattern, one.AtOnce, one.Server)).Select(same => same.OrderBy(one => one.PerSecond).ElementAt(rounds / 2))];
+        return
+        [
+            .. from load in loads
+               from server in servers
+               select DiskBenchResult.MiddleOf([.. results.Where(one => (one.Pattern, one.AtOnce, one.Server) == (load.Pattern, load.AtOnce, server.Name))]),
+        ];
 
         async Task<Server[]> PeerAsync(string program, Func<string, string[]> arguments)
         {
@@ -71,6 +82,3 @@ static class DiskBench
 
     sealed record Server(string Name, string[] Disk, ChildProcess? Process);
 }
-
-/// <param name="ProcessorMicroseconds">Of the server's whole process, for one request; null without a server.</param>
-sealed record DiskBenchResult(string Server, string Pattern, int BlockBytes, int AtOnce, double PerSecond, double P99Milliseconds, double? ProcessorMicroseconds);

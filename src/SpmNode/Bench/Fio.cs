@@ -39,9 +39,9 @@ sealed class Fio(ChildProcesses children, long diskBytes)
     {
         using var report = JsonDocument.Parse(await RunAsync([.. disk, .. load.Arguments, "--time_based", $"--runtime={time.TotalMilliseconds:0}ms", "--norandommap"], time, stop));
         var done = report.RootElement.GetProperty("jobs")[0].GetProperty(load.Pattern.EndsWith("read", StringComparison.Ordinal) ? "read" : "write");
-        return new(
-            done.GetProperty("total_ios").GetInt64(), done.GetProperty("iops").GetDouble(),
-            done.GetProperty("lat_ns").GetProperty("percentile").GetProperty("99.000000").GetDouble() / 1e6);
+        // There are none where the disk stood still for all of the time.
+        var p99 = done.GetProperty("lat_ns").TryGetProperty("percentile", out var percentiles) ? percentiles.GetProperty("99.000000").GetDouble() / 1e6 : time.TotalMilliseconds;
+        return new(done.GetProperty("total_ios").GetInt64(), done.GetProperty("iops").GetDouble(), p99);
     }
 
     async Task<string> RunAsync(string[] job, TimeSpan time, CancellationToken stop)

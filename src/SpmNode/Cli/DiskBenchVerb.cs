@@ -11,7 +11,7 @@ static class DiskBenchVerb
     public static Command Create()
     {
         var seconds = new Option<int?>("--seconds") { Description = "for each load on each server (2); with --guests for all of it (60)" };
-        var rounds = new Option<int>("--rounds") { Description = "how often everything is measured; the middle result counts", DefaultValueFactory = _ => 3 };
+        var rounds = new Option<int>("--rounds") { Description = "how often everything is measured; the median counts", DefaultValueFactory = _ => 3 };
         var guests = new Option<int?>("--guests") { Description = "measure the node's lease beside so many guests that write as fast as they can instead" };
         var json = CommonOptions.Json();
         var command = new Command("disk", "Measure a guest's disk with fio, beside the bare file, qemu-nbd and nbdkit.") { seconds, rounds, guests, json };
@@ -29,10 +29,10 @@ static class DiskBenchVerb
                 return 0;
             }
             var results = await DiskBench.RunAsync(TimeSpan.FromSeconds(time ?? 2), parsed.GetValue(rounds), progress, stop);
-            BenchVerbs.Print(results, asJson, ["LOAD", "AT ONCE", "SERVER", "A SECOND", "P99", "PROCESSOR FOR EACH"], result =>
+            BenchVerbs.Print(results, asJson, ["LOAD", "AT ONCE", "SERVER", "A SECOND", "P99", "PROCESSOR FOR EACH", "STOLEN"], result =>
             [
                 $"{SizeText.Format(result.BlockBytes)} {result.Pattern.Replace("rand", "random ", StringComparison.Ordinal)}", $"{result.AtOnce}", result.Server,
-                $"{result.PerSecond}", $"{result.P99Milliseconds} ms", result.ProcessorMicroseconds is { } spent ? $"{spent} µs" : "–",
+                $"{result.PerSecond}", $"{result.P99Milliseconds} ms", result.ProcessorMicroseconds is { } spent ? $"{spent} µs" : "–", $"{result.StolenPercent} %",
             ]);
             return 0;
         }));
