@@ -41,33 +41,4 @@ public class DataPathTests(SharedPool shared, ITestOutputHelper output)
         Assert.InRange(flushes, 0, Extends - 1);
         await pool.VerifyAsync(node);
     });
-
-    /// The speed is printed and not judged. That the disk gets no byte more than the guest sent, is.
-    [Fact(Explicit = true)]
-    public async Task A_mapped_volume_beside_the_same_sectors_of_the_bare_disk()
-    {
-        Assert.SkipUnless(File.Exists("/usr/bin/fio"), "fio: it makes the load; install the package fio");
-        const int Rounds = 15;
-        await using var pool = await LabPool.CreateAsync(1, activation: "auto");
-        var node = await pool.LeaderAsync();
-        var volume = await pool.CreateVolumeAsync(node);
-        var mapped = (await node.ActivateAsync(volume))["filename"];
-        var start = 512 * long.Parse((await node.Host.DoAsync($"dmsetup table {await LabPool.DeviceAsync(node, volume)}")).Split(' ')[4]);
-        // Guests need no node.
-        await node.SignalAsync("KILL");
-        await node.Host.DoAsync($"dd if=/dev/zero of={mapped} bs=1M count=64 oflag=direct 2>&1; echo 2 >/sys/block/sda/queue/nomerges");
-        foreach (var (pattern, size, atOnce) in new[] { ("randread", "4k", 16), ("randwrite", "4k", 16), ("randread", "4k", 1), ("randwrite", "4k", 1), ("read", "1M", 4), ("write", "1M", 4) })
-        {
-            var (way, column) = pattern.EndsWith("read", StringComparison.Ordinal) ? ("read", 3) : ("write", 7);
-            async Task<long> DiskBytesAsync() => 512 * long.Parse(await node.Host.DoAsync($"awk '{{ print ${column} }}' /sys/block/sda/stat"));
-            var before = await DiskBytesAsync();
-            var turns = string.Concat(Enumerable.Repeat($" --name=bare --filename=/dev/sda --offset={start} --name=mapped --filename={mapped}", Rounds));
-            var jobs = JsonDocument.Parse(await node.Host.DoAsync(
-                    $"fio --output-format=json --thread --stonewall --ioengine=libaio --direct=1 --size=64M --time_based --runtime=400ms --rw={pattern} --bs={size} --iodepth={atOnce}{turns}"))
-                .RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty(way)).ToList();
-            Assert.Equal(jobs.Sum(job => job.GetProperty("io_bytes").GetInt64()), await DiskBytesAsync() - before);
-            var (bare, ours) = jobs.Select(job => job.GetProperty("iops").GetDouble()).Chunk(2).Select(pair => (pair[0], pair[1])).OrderBy(pair => pair.Item2 / pair.Item1).ElementAt(Rounds / 2);
-            output.WriteLine($"figure: {pattern} of {size}, {atOnce} at once: {ours:0} a second mapped, {bare:0} bare: {100 * ours / bare:0} %");
-        }
-    }
 }

@@ -84,7 +84,7 @@ internal static class LabKernel
 
     private static byte[] Lines(IEnumerable<string> lines) => Encoding.UTF8.GetBytes(string.Concat(lines.Select(line => line + "\n")));
 
-    private static byte[] Resource(string name)
+    public static byte[] Resource(string name)
     {
         using var stream = typeof(LabKernel).Assembly.GetManifestResourceStream(name)!;
         using var copy = new MemoryStream();
