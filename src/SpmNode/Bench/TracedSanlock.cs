@@ -55,13 +55,14 @@ sealed class TracedSanlock : IAsyncDisposable
         await WaitAsync("sanlock's daemon to acquire", () => Task.FromResult(LeaderWrites() >= 1), stop);
     }
 
-    /// <summary>Ends the holder, waits for the release, and tells what was counted.</summary>
+    /// <summary>Ends the holder, waits for the release and a whole renewal, and tells what was counted.</summary>
     public async Task<LeaseCost> EndAsync(CancellationToken stop)
     {
         holder!.Kill();
-        await WaitAsync("sanlock's daemon to release", () => Task.FromResult(LeaderWrites() >= 2), stop);
-        return SanlockTrace.Sort(Seen(), LeaseBench.AreaBytes)
-            ?? throw Refusal.Unavailable("strace did not show all of what sanlock's daemon did. Run the measurement again.");
+        // Its first renewal may come later than ours, and later than the release.
+        LeaseCost? cost = null;
+        await WaitAsync("sanlock's daemon to renew and to release", () => Task.FromResult((cost = SanlockTrace.Sort(Seen(), LeaseBench.AreaBytes)) is not null), stop);
+        return cost!;
     }
 
     public async ValueTask DisposeAsync()
