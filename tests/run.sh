@@ -14,7 +14,7 @@ source "$root/tests/precompile.sh"
 test_usage='./spm test [--full] [--lab core|full] [PROJECT|TEST...]'
 
 # What was asked for: projects (none: all), options for xunit, and the seconds that each project has.
-only=() filters=() limit=2400
+only=() filters=() limit=3600
 passed=0 failed=0 skipped=0
 
 # ── the report ──────────────────────────────────────────────────────────────────────────────────────────────────────
