@@ -15,7 +15,7 @@ public class MappedSpeedTests(ITestOutputHelper output)
     {
         await using var run = LabRun.Create();
         var turns = await CompileAsync(run);
-        await CompareAsync(await run.BootAsync(1, run.CreateLun("lun", 24L << 30)), "/dev/sda", turns);
+        await CompareAsync(await run.BootAsync(1, run.CreateLun("lun", 24L << 30)), "/dev/sda", turns, hasOtherReaders: false);
     }
 
     [Fact(Explicit = true)]
@@ -28,7 +28,7 @@ public class MappedSpeedTests(ITestOutputHelper output)
         var iscsi = new LabIscsi(hosts[0]);
         await iscsi.ExportAsync("/dev/sda");
         await iscsi.LogInAsync(hosts[1], noPathRetry: 16);
-        await CompareAsync(hosts[1], $"/dev/mapper/{LabIscsi.Wwid}", turns);
+        await CompareAsync(hosts[1], $"/dev/mapper/{LabIscsi.Wwid}", turns, hasOtherReaders: true);
     }
 
     private static async Task<string> CompileAsync(LabRun run)
@@ -40,7 +40,8 @@ public class MappedSpeedTests(ITestOutputHelper output)
         return run.At("turns");
     }
 
-    private async Task CompareAsync(LabHost host, string lun, string turns)
+    /// <param name="hasOtherReaders">udev and multipathd run there, so only writes can be counted.</param>
+    private async Task CompareAsync(LabHost host, string lun, string turns, bool hasOtherReaders)
     {
         var (own, guests) = await MapAsync(host, lun);
         var start = 512 * long.Parse((await host.DoAsync($"dmsetup table {own}")).Split(' ')[4]);
@@ -48,13 +49,17 @@ public class MappedSpeedTests(ITestOutputHelper output)
         await host.DoAsync($"dd if=/dev/zero of={guests} bs=1M count=64 oflag=direct 2>&1; for disk in /sys/block/sd?; do echo 2 >$disk/queue/nomerges; done");
         foreach (var (way, blockBytes, atOnce) in new[] { ("read", 4096, 16), ("write", 4096, 16), ("read", 4096, 1), ("write", 4096, 1), ("read", 1 << 20, 4), ("write", 1 << 20, 4) })
         {
-            // udev reads a device again that was open for writing, so writes are what can be counted.
-            async Task<long> WrittenBytesAsync() => 512 * long.Parse(await host.DoAsync("cat /sys/block/sd?/stat | awk '{ sum += $7 } END { printf \"%.0f\", sum }'"));
-            var before = await WrittenBytesAsync();
+            async Task<long> DiskBytesAsync(int column) =>
+                512 * long.Parse(await host.DoAsync($"cat /sys/block/sd?/stat | awk '{{ sum += ${column} }} END {{ printf \"%.0f\", sum }}'"));
+            var (read, written) = (await DiskBytesAsync(3), await DiskBytesAsync(7));
             var said = await host.DoAsync($"{host.Share}/turns {way} {blockBytes} {atOnce} 15 {lun} {start} {own} 0 {guests} 0");
             double[] figures = [.. said.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => double.Parse(line, CultureInfo.InvariantCulture))];
             var (bare, asLvm, ours, sentBytes) = (figures[0], figures[1], figures[2], (long)figures[3]);
-            Assert.Equal(way == "write" ? sentBytes : 0, await WrittenBytesAsync() - before);
+            Assert.Equal(way == "write" ? sentBytes : 0, await DiskBytesAsync(7) - written);
+            if (!hasOtherReaders)
+            {
+                Assert.Equal(way == "read" ? sentBytes : 0, await DiskBytesAsync(3) - read);
+            }
             output.WriteLine($"figure: {lun}, {way} of {blockBytes >> 10} KiB, {atOnce} at once: {bare:0} a second bare; lvm2's map {100 * asLvm / bare:0} %, a guest's {100 * ours / bare:0} %");
         }
     }
