@@ -66,7 +66,7 @@ public sealed class SegmentTable
         }
     }
 
-    /// <summary>The first of <see cref="Locate"/>'s pieces, of a range that is not empty. It allocates nothing: each request of a guest asks.</summary>
+    /// <summary>The first of <see cref="Locate"/>'s pieces, of a range that is not empty. It needs no iterator: each request of a guest asks.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The range reaches outside the allocated part.</exception>
     public VolumeSegment FirstPiece(long offsetBytes, long lengthBytes)
     {
