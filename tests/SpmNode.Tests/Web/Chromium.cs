@@ -9,6 +9,9 @@ public sealed class Chromium : IAsyncLifetime
     /// <summary>To the browser this is another machine; it leads here.</summary>
     public const string OtherMachine = "host1.example";
 
+    /// <summary>Ends a test that hangs, and measures nothing: beside other tests a browser has needed more than ten seconds for a page.</summary>
+    const float PatienceMilliseconds = 120_000;
+
     static readonly string[] names = ["chromium", "chromium-browser", "google-chrome"];
 
     readonly ConcurrentQueue<string> errors = [];
@@ -20,6 +23,7 @@ public sealed class Chromium : IAsyncLifetime
         var path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').SelectMany(folder => names.Select(name => Path.Combine(folder, name))).FirstOrDefault(File.Exists);
         if (path is not null)
         {
+            Assertions.SetDefaultExpectTimeout(PatienceMilliseconds);
             playwright = await Playwright.CreateAsync();
             browser = await playwright.Chromium.LaunchAsync(new() { ExecutablePath = path, Args = ["--disable-gpu", "--disable-quic", $"--host-resolver-rules=MAP {OtherMachine} 127.0.0.1"] });
         }
@@ -30,7 +34,7 @@ public sealed class Chromium : IAsyncLifetime
     {
         Assert.SkipWhen(browser is null, "chromium: the page is tested as people see it. Debian has it in the package chromium.");
         var context = await browser.NewContextAsync(new() { IgnoreHTTPSErrors = true, ViewportSize = size ?? new() { Width = 1240, Height = 900 } });
-        context.SetDefaultTimeout(10_000);
+        context.SetDefaultTimeout(PatienceMilliseconds);
         var page = await context.NewPageAsync();
         page.PageError += (_, error) => errors.Enqueue(error);
         await page.GotoAsync(url);
