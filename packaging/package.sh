@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Makes a Debian package. Sourced by ./spm for `./spm package`, which defines what this file expects:
 #   root, state, program, dotnet    the clone, the folder for what ./spm keeps, the built program, the SDK's command
-#   say, die                        a message; a message and the end
+#   say, die, compile               a message; a message and the end; the SDK's build
 # It gives:
 #   make_package ARGUMENT...        prints the path of the package
 : "${program:?is set by ./spm, which sources this file}" "${root:?}" "${state:?}" "${dotnet:?}"
@@ -30,10 +30,8 @@ commit() { TZ=UTC git -C "$root" log -1 --abbrev=9 --date=format-local:%Y%m%d%H%
 publish() {
     local rid=$1 folder=$2 unlocked
     shift 2
-    MSBUILDDISABLENODEREUSE=1 DOTNET_CLI_USE_MSBUILD_SERVER=0 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 CI='' \
-    DOTNET_CLI_HOME="${DOTNET_CLI_HOME:-${HOME:-$state}}" "$dotnet" publish "$root/src/SpmNode/SpmNode.csproj" -c Release -r "$rid" --self-contained \
-        --artifacts-path "$work/build" -o "$folder" -v q --nologo -nodeReuse:false -p:UseSharedCompilation=false -p:ForPackage=true "$@" \
-        >"$work/build.log" 2>&1 </dev/null ||
+    CI='' compile publish "$root/src/SpmNode/SpmNode.csproj" -r "$rid" --self-contained --artifacts-path "$work/build" -o "$folder" \
+        -p:ForPackage=true "$@" >"$work/build.log" 2>&1 ||
         { awk 'NF && !seen[$0]++' "$work/build.log" >&2; die "the program could not be built for $rid; the messages above say why. Its runtime comes from NuGet."; }
     # The same libraries as in every other build, byte for byte.
     unlocked=$(sed -nE 's/.*"contentHash": "(.*)".*/\1/p' "$work"/build/locks/*.json | sort -u |
