@@ -20,7 +20,9 @@ public sealed class CliDiscardTests
         var segments = (await CliSpm.RunAsync("volume", "extend", Uuid, "256M", "--lun", lun.Path, "--json")).Succeeded().Json.GetProperty("segments");
         foreach (var segment in segments.EnumerateArray())
         {
-            lun.Write(segment.GetProperty("pvOffsetBytes").GetInt64(), new byte[segment.GetProperty("lengthBytes").GetInt64()].Select((_, i) => (byte)(i >> 12 | 1)).ToArray());
+            var data = new byte[segment.GetProperty("lengthBytes").GetInt64()];
+            Array.Fill(data, (byte)0xA5);
+            lun.Write(segment.GetProperty("pvOffsetBytes").GetInt64(), data);
         }
         var before = AllocatedBytes(lun.Image);
         var deleted = (await CliSpm.RunAsync(["volume", "delete", Uuid, "--lun", lun.Path, "--discard", .. wipe ? new[] { "--wipe" } : []])).Succeeded();
