@@ -129,7 +129,7 @@ run_projects() {
         esac
         # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.
         setpriv --pdeathsig TERM timeout -k 10 "$limit" "$root/tests/$project/bin/Release/net10.0/$project" -noColor -noLogo \
-            -longRunning 60 "${filters[@]}" "${part[@]}" >"$state/tests/$name.log" 2>&1 </dev/null 8>&- &
+            -longRunning 60 -xml "$state/tests/$name.xml" "${filters[@]}" "${part[@]}" >"$state/tests/$name.log" 2>&1 </dev/null 8>&- &
         name_of[$!]=$name start_of[$!]=$start
     done
     trap - INT TERM HUP
@@ -151,7 +151,7 @@ run_tests() {
         exit 1
     fi
 
-    rm -f "$state"/tests/*.log
+    rm -f "$state"/tests/*.{log,xml}
     : >"$state/tests/skips"
     mapfile -t projects < <(projects_to_run)
     mapfile -t starting < <(printf '%s\n' "${projects[@]}" | grep -xE 'Interop|Lab|LocalPool.Tests|SanlockInterop')
