@@ -59,7 +59,7 @@ public class DirectBlockDeviceTests
         }
         finally
         {
-            Tool.Run("umount", mountPoint);
+            TestMount.End(mountPoint);
         }
     }
 

@@ -49,7 +49,7 @@ internal sealed class BtrfsMount : IAsyncDisposable
 
     public ValueTask DisposeAsync()
     {
-        Tool.Run("umount", Path);
+        TestMount.End(Path);
         disk.Dispose();
         return ValueTask.CompletedTask;
     }
