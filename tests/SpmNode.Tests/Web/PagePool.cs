@@ -7,6 +7,8 @@ namespace OvirtSpm.SpmNode.Tests.Web;
 /// <summary>A pool to look at: three hosts, a few volumes and guests; a test changes what it is about. The page is served by the first host.</summary>
 sealed class PagePool : IOtherHosts
 {
+    int othersAsked;
+
     const long GiB = 1L << 30;
 
     public PagePool(int hosts = 3, int volumes = 9)
@@ -48,7 +50,8 @@ sealed class PagePool : IOtherHosts
 
     public SpaceReply Space { get; set; } = new(35 * 1024 * GiB / 1024, 21 * GiB, 46 * GiB, 300, 105 * GiB, 2 * GiB, 85, "ample", 300 << 10, 72_000);
 
-    public int OthersAsked { get; private set; }
+    /// <summary>The SPM and the other hosts are asked at the same time.</summary>
+    public int OthersAsked => Volatile.Read(ref othersAsked);
 
     /// <summary>To be called after a host has changed.</summary>
     public void Refresh() => Node.Known =
@@ -59,7 +62,7 @@ sealed class PagePool : IOtherHosts
 
     public Task<HostLook> AskAsync(string url)
     {
-        OthersAsked++;
+        Interlocked.Increment(ref othersAsked);
         var host = Hosts.Single(host => url == $"http://192.0.2.{host.Id}:7400");
         return host.State == "live" && host.Reached ? Task.FromResult(new HostLook(StatusOf(host), host.Guests, host.Id == Leader ? Tasks.List() : null))
             : throw Refusal.Unavailable($"no answer from {url}: Connection refused. Is the node running there?");
