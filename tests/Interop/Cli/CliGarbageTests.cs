@@ -19,16 +19,8 @@ public sealed class CliGarbageTests
 
     static readonly string[][] Readers = [["domain", "info"], ["volume", "info", "thin"], ["lease", "show"], ["volume", "list", "--json"]];
 
-    /// Each place with two of the four fills, in turn.
     [Fact]
-    public Task Whatever_one_place_of_the_LUN_holds_every_verb_ends_with_success_or_a_reason() => DamageAsync(IsOfFirstHalf);
-
-    [Fact(Explicit = true)]
-    public Task So_it_does_with_the_other_two_fills_of_each_place() => DamageAsync(one => !IsOfFirstHalf(one));
-
-    static bool IsOfFirstHalf(Case one) => (one.Number / Fills.Length + one.Number / 2) % 2 == 0;
-
-    static async Task DamageAsync(Func<Case, bool> wanted)
+    public async Task Whatever_one_place_of_the_LUN_holds_every_verb_ends_with_success_or_a_reason()
     {
         DemoTools.Need("qemu-img");
         using var lun = await CliLun.WithDomainAsync();
@@ -40,7 +32,7 @@ public sealed class CliGarbageTests
         }));
         var layout = await CliLayout.ReadAsync(lun);
         var cases = Places(layout).SelectMany((place, at) => Fills.Select((fill, number) => new Case(place, fill, at * Fills.Length + number)));
-        await CliMany.EachAsync(cases.Where(wanted), one => JudgeAsync(lun, other, one));
+        await CliMany.EachAsync(cases, one => JudgeAsync(lun, other, one));
     }
 
     static async Task JudgeAsync(CliLun pristine, CliLun other, Case one)
