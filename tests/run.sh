@@ -21,13 +21,22 @@ passed=0 failed=0 skipped=0
 
 seconds() { local t=${EPOCHREALTIME/[.,]/}; printf '%d.%d' $(((t - $1) / 1000000)) $(((t - $1) / 100000 % 10)); }
 
-# The report of xunit without what skipped tests say and without its own chatter.
+# The report of xunit without what other tests say and without its own chatter.
 failures_of() {
     awk '/^  (Discovering|Discovered|Starting|Finished):/ || /^=== TEST/ { skip = 0; next }
          /^Ok, passed [0-9]+ tests\.$/ { next }
-         /^    [^ ].*(\[SKIP\]$|\[OUTPUT\] )/ { skip = 1; next }
+         /^    [^ ].*(\[(SKIP|PASS)\]$|\[OUTPUT\] )/ { skip = 1; next }
          /^ ? ? ? ?[^ ]/ { skip = 0 }
          !skip' "$1"
+}
+
+# Each failed test with the beginning of its message and its line: whoever keeps only the end of a run still learns what failed.
+causes_of() {
+    awk -v project="$2" '/^    [^ ].*(\[FAIL\]$|Cleanup Failure|\[FATAL ERROR\])/ { sub(/^ +/, ""); sub(/ \[FAIL\]$/, ""); print "failed: " project ": " $0; left = 6; open = 1; next }
+         /^ ? ? ? ?[^ ]/ || /^      Output:/ { open = 0 }
+         /^      Stack Trace:/ { left = 0 }
+         open && /^        tests\/.*Tests\.cs\(/ { sub(/: at .*/, ""); sub(/^ +/, ""); print "    " $0; open = 0 }
+         open && NF && left-- > 0 { print substr($0, 3, 300) }' "$1"
 }
 
 skips_of() {
@@ -52,7 +61,8 @@ finish() {
     if [[ -n $problem || $bad -gt 0 || $errors -gt 0 ]]; then
         echo "── $name"
         failures_of "$log"
-        [[ -n $problem ]] && { echo "$name $problem. Whole output: $log"; bad=$((bad + 1)); }
+        causes_of "$log" "$name" >>"$state/tests/causes"
+        [[ -n $problem ]] && { echo "failed: $name $problem. Whole output: $log" | tee -a "$state/tests/causes"; bad=$((bad + 1)); }
     fi
     local good=$((total - bad - errors - skip - notrun))
     ((good < 0)) && good=0
@@ -78,7 +88,6 @@ read_arguments() {
         shift
     done
     if [[ -n $full ]]; then
-        export SPM_TEST_FULL=1
         filters+=(-explicit on)
         limit=7200
     fi
@@ -152,14 +161,14 @@ run_tests() {
     fi
 
     rm -f "$state"/tests/*.{log,xml}
-    : >"$state/tests/skips"
+    : >"$state/tests/skips" && : >"$state/tests/causes"
     mapfile -t projects < <(projects_to_run)
     mapfile -t starting < <(printf '%s\n' "${projects[@]}" | grep -xE 'Interop|Lab|LocalPool.Tests|SanlockInterop')
     precompile "${starting[@]}"
     # Most processes live for seconds: they optimise a method after 0x800 calls, not after 30.
     DOTNET_TC_CallCountThreshold=800 run_projects "${projects[@]}"
 
-    cat "$state/tests/skips"
+    cat "$state"/tests/{skips,causes}
     if ((passed + failed + skipped == 0)); then
         say "no test ran: is the filter ($*) the name of a project in tests/ or part of a test's name?"
     fi
