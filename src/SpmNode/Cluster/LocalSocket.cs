@@ -17,7 +17,7 @@ static class LocalSocket
     /// <summary>Somebody answers there, and this user may ask.</summary>
     public static bool Answers(string path)
     {
-        using var socket = Open();
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
             socket.Connect(new UnixDomainSocketEndPoint(path));
@@ -29,21 +29,6 @@ static class LocalSocket
         }
     }
 
-    public static async ValueTask<Stream> ConnectAsync(string path, DnsEndPoint host, CancellationToken stop)
-    {
-        var isLocal = host.Host == Node.Host;
-        var socket = isLocal ? Open() : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(isLocal ? new UnixDomainSocketEndPoint(path) : host, stop);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
-
-    static Socket Open() => new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    public static ValueTask<Stream> ConnectAsync(string path, DnsEndPoint host, CancellationToken stop) =>
+        NodeSocket.ConnectAsync(host.Host == Node.Host ? new UnixDomainSocketEndPoint(path) : host, stop);
 }

@@ -16,7 +16,8 @@ static class MemberConnection
     /// <param name="isOpen">This node answers plain HTTP from everywhere.</param>
     public static SocketsHttpHandler CreateHandler(IMembers members, bool isOpen = false) => new()
     {
-        ConnectTimeout = NodeCalls.ConnectTimeout, UseProxy = false, AllowAutoRedirect = false,
+        // The handshake counts, too: guests wait, and a node that stands still has a kernel that answers.
+        ConnectTimeout = NodeSocket.AnswerLimit, UseProxy = false, AllowAutoRedirect = false,
         // An extend must not pay for a handshake.
         PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, PooledConnectionLifetime = Timeout.InfiniteTimeSpan,
         ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen || asked.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps, asked.DnsEndPoint, stop),

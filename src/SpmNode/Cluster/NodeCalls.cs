@@ -14,8 +14,6 @@ namespace OvirtSpm.SpmNode.Cluster;
 /// <remarks>Repeats are harmless (the same request id, caller-chosen uuids, absolute sizes), so a lost connection is tried again a few times.</remarks>
 sealed class NodeCalls : IDisposable
 {
-    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>While the role moves, two nodes may each take the other for the SPM for a moment.</summary>
     const int MostRedirects = 50;
 
@@ -23,18 +21,20 @@ sealed class NodeCalls : IDisposable
     readonly ResiliencePipeline retry;
     readonly SpmSilence? known;
     readonly bool isStrange;
+    readonly TimeSpan readyLimit;
 
     /// <param name="known">For a node that is asked because it is the SPM: what another one says of it.</param>
     public NodeCalls(Uri node, TimeSpan timeout, HttpMessageHandler? handler, SpmSilence? known, bool isStrange = false)
     {
         (this.known, this.isStrange) = (known, isStrange);
         Node = node;
+        readyLimit = handler is MemberHandler ? NodeSocket.AnswerLimit : NodeSocket.ReadyLimit;
         var isLocal = node.Scheme == LocalSocket.Scheme;
         // No proxy: guests wait for these answers, and a proxy of the environment knows nothing of the hosts' own network.
         http = new HttpClient(handler ?? new SocketsHttpHandler
         {
-            PooledConnectionLifetime = TimeSpan.FromMinutes(2), ConnectTimeout = ConnectTimeout, UseProxy = false, AllowAutoRedirect = false,
-            ConnectCallback = isLocal ? (asked, stop) => LocalSocket.ConnectAsync(node.LocalPath, asked.DnsEndPoint, stop) : null,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(2), ConnectTimeout = readyLimit, UseProxy = false, AllowAutoRedirect = false,
+            ConnectCallback = (asked, stop) => isLocal ? LocalSocket.ConnectAsync(node.LocalPath, asked.DnsEndPoint, stop) : NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
         })
         {
             BaseAddress = isLocal ? LocalSocket.Node : node,
@@ -42,7 +42,7 @@ sealed class NodeCalls : IDisposable
         };
         retry = new ResiliencePipelineBuilder().AddRetry(new RetryStrategyOptions
         {
-            ShouldHandle = new PredicateBuilder().Handle<HttpRequestException>(failed => failed.StatusCode is null).Handle<SocketException>(),
+            ShouldHandle = new PredicateBuilder().Handle<HttpRequestException>(failed => failed.StatusCode is null && !IsUnanswered(failed)).Handle<SocketException>(),
             MaxRetryAttempts = 3,
             Delay = TimeSpan.FromMilliseconds(100),
             BackoffType = DelayBackoffType.Exponential,
@@ -72,6 +72,10 @@ sealed class NodeCalls : IDisposable
                 return response.IsSuccessStatusCode ? await read(response.Content) : throw await RefusalOfAsync(response);
             });
         }
+        catch (HttpRequestException failed) when (IsUnanswered(failed))
+        {
+            throw await NoConnectionAsync(spm, NodeSocket.AnswerLimit);
+        }
         // A peer that dies between accepting and being asked for its address makes the class library throw the socket's own exception.
         catch (Exception failed) when (failed is HttpRequestException or SocketException)
         {
@@ -87,8 +91,7 @@ sealed class NodeCalls : IDisposable
         }
         catch (TaskCanceledException) when (Stopwatch.GetElapsedTime(started) < http.Timeout)
         {
-            var why = $"took no connection within {ConnectTimeout.TotalSeconds:0} s";
-            throw spm is null ? Silent("it " + why, $"{Node} {why}. Is that machine up? Trying again is harmless.", neverSent: true) : await SpmSilenceAsync(spm, "it " + why);
+            throw await NoConnectionAsync(spm, readyLimit);
         }
         catch (TaskCanceledException)
         {
@@ -141,6 +144,14 @@ sealed class NodeCalls : IDisposable
         return next.Scheme == Uri.UriSchemeHttps || next.Scheme == Uri.UriSchemeHttp && asked.Scheme == Uri.UriSchemeHttp ? next : null;
     }
 
+    static bool IsUnanswered(HttpRequestException failed) => failed is { HttpRequestError: HttpRequestError.ConnectionError, InnerException: TimeoutException };
+
+    async Task<Refusal> NoConnectionAsync(Uri? spm, TimeSpan limit)
+    {
+        var why = $"took no connection within {limit.TotalSeconds:0} s";
+        return spm is null ? Silent("it " + why, $"{Node} {why}. Is that machine up? Trying again is harmless.", neverSent: true) : await SpmSilenceAsync(spm, "it " + why);
+    }
+
     Refusal Silent(string why, string message, bool neverSent = false) => new(RefusalCode.Unavailable, known?.Describe(why) ?? message) { Silence = why, NeverSent = neverSent };
 
     /// <summary>The node that was asked lives and sent us on: it knows who the SPM is, and how long that one has been silent.</summary>
@@ -150,7 +161,7 @@ sealed class NodeCalls : IDisposable
         StatusReply? status = null;
         try
         {
-            using var limit = new CancellationTokenSource(ConnectTimeout);
+            using var limit = new CancellationTokenSource(NodeSocket.AnswerLimit);
             status = await http.GetFromJsonAsync<StatusReply>("v1/status", WireJson.Options, limit.Token);
         }
         catch (Exception unknown) when (unknown is HttpRequestException or SocketException or JsonException or OperationCanceledException or NotSupportedException)

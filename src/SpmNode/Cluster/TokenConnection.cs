@@ -33,7 +33,8 @@ sealed class TokenConnection : DelegatingHandler
         (this.tokens, this.isHere) = (tokens, isHere);
         InnerHandler = new SocketsHttpHandler
         {
-            ConnectTimeout = NodeCalls.ConnectTimeout, UseProxy = false, AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+            ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+            ConnectCallback = (asked, stop) => NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
             SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 key && MayTalk(key) },
         };
     }

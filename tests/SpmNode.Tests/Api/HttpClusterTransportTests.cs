@@ -37,8 +37,10 @@ public sealed class HttpClusterTransportTests : ClusterTransportContract, IAsync
     }
 
     /// As of a machine that is off: nobody answers the first packet. A listener whose queue is full does the same.
-    [Fact]
-    public async Task A_machine_that_takes_no_connection_is_told_from_one_that_does_not_answer()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_machine_that_takes_no_connection_is_told_from_one_that_does_not_answer(bool withToken)
     {
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -48,9 +50,9 @@ public sealed class HttpClusterTransportTests : ClusterTransportContract, IAsync
         {
             var connecting = fillers.Select(filler => filler.ConnectAsync(listener.LocalEndPoint!)).ToList();
             await Task.WhenAny(connecting);
-            await using var client = new NodeClient($"http://{listener.LocalEndPoint}", TimeSpan.FromMinutes(5));
+            await using var client = new NodeClient($"{(withToken ? "https" : "http")}://{listener.LocalEndPoint}", TimeSpan.FromMinutes(5), withToken ? new TokenConnection([]) : null);
             var refused = await Assert.ThrowsAsync<Refusal>(client.StatusAsync);
-            Assert.Equal(RefusalCode.Unavailable, refused.Code);
+            Assert.Equal((RefusalCode.Unavailable, true), (refused.Code, refused.NeverSent));
             Assert.Contains("took no connection within 2 s", refused.Message, StringComparison.Ordinal);
         }
         finally

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
@@ -66,6 +67,25 @@ public sealed class TokenTests
             Assert.Contains("a program on another machine may not ask", (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         }
         Assert.Equal(RefusalCode.Invalid, Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isStrange: false, "x")).Code);
+    }
+
+    /// On a busy machine the handshake took longer than a machine has to answer, and the command asked whether that machine was up.
+    [Fact]
+    public async Task A_command_with_a_token_waits_for_a_slow_handshake()
+    {
+        await using var people = await TestPeople.StartAsync();
+        var token = await people.GiveAsync("Ann", "operator");
+        using var busy = new TcpListener(IPAddress.Loopback, 0);
+        busy.Start();
+        await using var client = TokenClient.Of($"http://{busy.LocalEndpoint}", token, null, null, isStrange: false, "x");
+        var listing = client.AskAsync(new ListVolumesRequest());
+
+        using var near = await busy.AcceptTcpClientAsync();
+        await Task.Delay(NodeSocket.AnswerLimit * 1.5);
+        using var far = new TcpClient();
+        await far.ConnectAsync(IPAddress.Loopback, new Uri(people.Url).Port);
+        await Task.WhenAny(listing, near.GetStream().CopyToAsync(far.GetStream()), far.GetStream().CopyToAsync(near.GetStream()));
+        Assert.Single(await listing);
     }
 
     /// A token names the pool's authority; a certificate from elsewhere is for browsers.
