@@ -12,6 +12,12 @@ sealed class NodeCluster : IAsyncDisposable
 {
     public static readonly TimeSpan FailoverBound = TimeSpan.FromSeconds(12.5);
 
+    /// <summary>
+    /// A hand-over takes 200 ms on a quiet machine, and seconds on a busy one. What must not happen is that the next SPM waits for the old one
+    /// to be proven dead: 6 T − 0.5 s at best.
+    /// </summary>
+    public static readonly TimeSpan HandOverBound = TimeSpan.FromSeconds(5.5);
+
     readonly RunDirectory run = RunDirectory.Create(keep: null, neededBytes: 2L << 30);
     readonly List<TestNode> nodes = [];
 
@@ -90,10 +96,10 @@ sealed class NodeCluster : IAsyncDisposable
     public Task<ToolOutcome> SpmAsync(params IEnumerable<string> arguments) =>
         Children.RunAsync(Program, arguments, TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
 
-    /// <summary>Starts nodes at once and waits until every one of them holds its host id.</summary>
     /// <summary>Over a domain that is there already.</summary>
     public static NodeCluster On(string lun, string domain) => new() { Lun = lun, Domain = domain, KillTimer = true };
 
+    /// <summary>Starts nodes at once and waits until every one of them holds its host id.</summary>
     public async Task<TestNode[]> StartAsync(params int[] hostIds) => await Task.WhenAll(hostIds.Select(id => StartAsync(id)));
 
     public async Task<TestNode> StartAsync(int hostId, params string[] more)
@@ -161,7 +167,7 @@ sealed class NodeCluster : IAsyncDisposable
             {
                 last = refusal;
             }
-            await Task.Delay(20);
+            await Task.Delay(50);
         }
         Assert.Fail($"not within {patience.TotalSeconds:0.#} s: {what}. {last?.Message}");
         throw new UnreachableException();

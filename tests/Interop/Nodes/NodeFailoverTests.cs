@@ -26,15 +26,15 @@ public sealed class NodeFailoverTests
         await asking.AcknowledgedAsync(20);
         var epoch = (await leader.Client.StatusAsync()).Epoch;
         var handedOver = Stopwatch.StartNew();
-        var ending = leader.EndAsync(TimeSpan.FromSeconds(10));
-        var next = await NodeCluster.LeaderAsync(others, TimeSpan.FromSeconds(5));
+        var ending = leader.EndAsync(TimeSpan.FromSeconds(20));
+        var next = await NodeCluster.LeaderAsync(others, TimeSpan.FromSeconds(20));
         var took = handedOver.Elapsed;
         await asking.AcknowledgedAsync(asking.Acknowledged.Count + 20);
         await ending;
         await asking.StopAsync();
 
         NodeCluster.Report($"SIGTERM to a new SPM that everybody knows: {took.TotalMilliseconds:0} ms; longest answer around it {asking.Longest.TotalMilliseconds:0} ms");
-        Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(2.5));
+        Assert.InRange(took, TimeSpan.Zero, NodeCluster.HandOverBound);
         Assert.True((await next.Client.StatusAsync()).Epoch > epoch);
         Assert.Equal(0, leader.Process.ExitCode);
         // Every request that was refused during the hand-over was asked again and granted: the sizes are without a gap.
