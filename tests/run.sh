@@ -95,14 +95,16 @@ read_arguments() {
     [[ $limit =~ ^[1-9][0-9]*$ ]] || { say "SPM_TEST_TIMEOUT=$limit is not a number of seconds."; exit 2; }
 }
 
-project_of() { case $1 in *.Seeds | Lab.*) echo "${1%.*}" ;; *) echo "$1" ;; esac; }
+project_of() { case $1 in *.Seeds | Interop.* | Lab.*) echo "${1%.*}" ;; *) echo "$1" ;; esac; }
 
-# One a line, in the order in which they start: the seeds first and alone, since how many there are in their time depends on it; then the
-# slow ones, beside them the others; at the end, alone again, the virtual hosts, each with a core.
+# One a line, in the order in which they start. The seeds are alone, since how many there are in their time depends on it. Then comes what
+# only computes, the slow ones first. Then the nodes, whose leases must not wait for a processor, beside tests that mostly sleep. At the end
+# the virtual hosts, each with a core.
 projects_to_run() {
     local name project
-    for name in Simulation.Seeds Interop Simulation "$root"/tests/*/*.csproj Lab.Thin Lab.Share Lab; do
-        [[ $name == */Lab.csproj ]] && continue
+    for name in Simulation.Seeds Interop SpmNode.Tests Simulation LocalPool.Tests "$root"/tests/*/*.csproj \
+        Interop.Nodes SanlockInterop Interop.Waiting Lab.Thin Lab.Share Lab; do
+        [[ $name == */Lab.csproj || $name == */SanlockInterop.csproj ]] && continue
         name=${name##*/} name=${name%.csproj} project=$(project_of "$name")
         # Its program alone may be left of a project that is gone.
         [[ -f $root/tests/$project/$project.csproj && -x $root/tests/$project/bin/Release/net10.0/$project ]] || continue
@@ -116,11 +118,14 @@ run_projects() {
     local -A name_of=() start_of=()
     # These need one virtual host each, so the two groups run side by side.
     local thin=(-class '*.Lab.Thin*' -class '*.LinkedVolumeTests') share=(-class '*.ShareTests' -class '*.FileDomainTests' -class '*.MappedVolumeTests')
+    local nodes=(-class '*.Interop.Nodes.*' -class '*.Interop.Live.*' -class '*.Interop.Demo.*' -class '*.Interop.Guest.*' -class '*.Interop.Released.*'
+        -class '*.TwoMachinesTests' -class '*.Machines.TokenTests')
+    local waiting=(-class '*.CutNetworkTests' -class '*.SleepTests' -class '*.WdmdTests' -class '*SanlockTests' -class '*.CliLease*')
     trap 'kill "${!name_of[@]}" 2>/dev/null; wait; exit 130' INT TERM HUP
 
     for name in "$@" ''; do
-        # Seeds and emulated hosts take every core there is, so they are alone. The empty name waits for all.
-        while ((${#name_of[@]} >= 2)) || [[ ( -z $name || $name == Lab || $name == Lab.Thin || " ${name_of[*]-} " == *.Seeds* ) && ${#name_of[@]} -gt 0 ]]; do
+        # These begin when all before them have ended. The empty name waits for all.
+        while ((${#name_of[@]} >= 2)) || [[ ( -z $name || $name =~ ^(Interop.Nodes|Lab.Thin|Lab)$ || " ${name_of[*]-} " == *.Seeds* ) && ${#name_of[@]} -gt 0 ]]; do
             wait -n -p pid "${!name_of[@]}" 2>/dev/null     # a crash is reported below, not by the shell
             status=$?
             finish "${name_of[$pid]}" "$status" "${start_of[$pid]}"
@@ -131,6 +136,9 @@ run_projects() {
         case $name in
             Simulation.Seeds) part=(-trait part=seeds) ;;
             Simulation) part=(-trait- part=seeds) ;;
+            Interop) part=("${nodes[@]/#-class/-class-}" "${waiting[@]/#-class/-class-}") ;;
+            Interop.Nodes) part=("${nodes[@]}") ;;
+            Interop.Waiting) part=(-maxThreads 1 "${waiting[@]}") ;;
             Lab.Thin) part=(-showLiveOutput "${thin[@]}") ;;
             Lab.Share) part=(-showLiveOutput "${share[@]}") ;;
             Lab) part=(-showLiveOutput "${thin[@]/#-class/-class-}" "${share[@]/#-class/-class-}") ;;
