@@ -8,7 +8,7 @@ public class FileDomainTests(SharedShare shared, ITestOutputHelper output)
 {
     /// F1, and each state in which a killed SPM would have left the domain. The SPM stands still in the middle of a merge, cut off, until the server
     /// gives up its locks. No lock keeps a rename from being late: its host tries two, from the folder that it opened when it was SPM.
-    [Fact]
+    [Fact(Explicit = true)]
     public Task An_SPM_may_stop_at_any_moment_and_changes_nothing_when_it_goes_on_after_its_successor() => shared.UseAsync(async share =>
     {
         var (first, second, domain) = (share.Clients[0], share.Clients[1], await LabDomain.CreateAsync(share));

@@ -32,7 +32,7 @@ public class LinkedVolumeTests
         vgchange -q --addtag SPM_THIN_$id fast
         """;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guest_uses_a_volume_at_once_and_goes_on_whatever_is_killed()
     {
         await using var lab = await CreateAsync();

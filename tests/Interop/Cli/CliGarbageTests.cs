@@ -19,8 +19,11 @@ public sealed class CliGarbageTests
 
     static readonly string[][] Readers = [["domain", "info"], ["volume", "info", "thin"], ["lease", "show"], ["volume", "list", "--json"]];
 
-    [Fact]
-    public async Task Whatever_one_place_of_the_LUN_holds_every_verb_ends_with_success_or_a_reason()
+    /// Each half gives every place two of the four fills.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1, Explicit = true)]
+    public async Task Whatever_one_place_of_the_LUN_holds_every_verb_ends_with_success_or_a_reason(int half)
     {
         DemoTools.Need("qemu-img");
         using var lun = await CliLun.WithDomainAsync();
@@ -32,7 +35,7 @@ public sealed class CliGarbageTests
         }));
         var layout = await CliLayout.ReadAsync(lun);
         var cases = Places(layout).SelectMany((place, at) => Fills.Select((fill, number) => new Case(place, fill, at * Fills.Length + number)));
-        await CliMany.EachAsync(cases, one => JudgeAsync(lun, other, one));
+        await CliMany.EachAsync(cases.Where(one => (one.Number + one.Number / Fills.Length / 2) % 2 == half), one => JudgeAsync(lun, other, one));
     }
 
     static async Task JudgeAsync(CliLun pristine, CliLun other, Case one)

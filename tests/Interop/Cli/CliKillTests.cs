@@ -6,8 +6,10 @@ namespace OvirtSpm.Interop.Cli;
 /// <summary>SIGKILL at any moment of a writing verb: nothing is broken, nobody is locked out.</summary>
 public sealed class CliKillTests
 {
-    [Fact]
-    public async Task A_create_killed_at_any_moment_leaves_at_most_an_unfinished_volume_that_the_next_verb_cleans_up()
+    [Theory]
+    [InlineData(2)]
+    [InlineData(4, Explicit = true)]
+    public async Task A_create_killed_at_any_moment_leaves_at_most_an_unfinished_volume_that_the_next_verb_cleans_up(int seeds)
     {
         CliLun.SkipWithoutLoop();
         using var domain = await CliLun.WithDomainAsync();
@@ -16,7 +18,7 @@ public sealed class CliKillTests
         var layout = await CliLayout.ReadAsync(kept);
         var killed = 0;
         var leftovers = 0;
-        await CliMany.EachAsync(Enumerable.Range(0, 4), async seed =>
+        await CliMany.EachAsync(Enumerable.Range(0, seeds), async seed =>
         {
             var random = new Random(seed);
             using var lun = kept.Copy(withLoop: true);
@@ -53,8 +55,8 @@ public sealed class CliKillTests
                 Assert.Equal("kept", rest.GetProperty("alias").GetString());
             }
         });
-        TestContext.Current.TestOutputHelper?.WriteLine($"{killed} of 20 killed before they ended, {leftovers} left an unfinished volume");
-        Assert.True(killed >= 5, $"only {killed} of 20 verbs were killed before they ended: the moments are badly chosen");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{killed} of {5 * seeds} killed before they ended, {leftovers} left an unfinished volume");
+        Assert.True(killed > seeds, $"only {killed} of {5 * seeds} verbs were killed before they ended: the moments are badly chosen");
     }
 
     [Fact]

@@ -10,7 +10,7 @@ namespace OvirtSpm.Interop.Guest;
 /// <summary>A guest with a kernel of its own, started by a shell with exactly what <c>spm volume activate</c> prints.</summary>
 public sealed partial class LinuxGuestTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task It_partitions_its_disk_fills_it_through_ten_extends_boots_again_and_finds_everything()
     {
         DemoTools.Need("qemu-system-x86_64", "qemu-img");

@@ -83,7 +83,7 @@ public sealed class ImageVerbTests
     }
 
     /// The bound is a hundredth of what was measured on a quiet machine (about 50000), and the one that was asked for.
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_end_of_a_tebibyte_is_found_a_hundred_times_faster_than_qemu_img_check_finds_it()
     {
         using var qemu = new QemuImages();

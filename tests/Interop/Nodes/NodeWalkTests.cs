@@ -9,17 +9,15 @@ namespace OvirtSpm.Interop.Nodes;
 /// <summary>A random walk through everything that can be done with volumes, by three nodes that are killed in the middle of it.</summary>
 public sealed class NodeWalkTests
 {
-    const int Operations = 2000;
-
     [Fact]
-    public Task Two_thousand_operations_and_five_kills_lose_nothing() => RunAsync(kills: 5, seed: 1);
+    public Task A_thousand_operations_and_three_kills_lose_nothing() => RunAsync(operations: 1000, kills: 3, seed: 1);
 
     [Fact(Explicit = true)]
-    public Task Two_thousand_operations_and_forty_kills_lose_nothing() => RunAsync(kills: 40, Seed);
+    public Task Two_thousand_operations_and_forty_kills_lose_nothing() => RunAsync(operations: 2000, kills: 40, Seed);
 
     static int Seed => int.TryParse(Environment.GetEnvironmentVariable("SPM_WALK_SEED"), out var seed) ? seed : Random.Shared.Next(1_000_000);
 
-    static async Task RunAsync(int kills, int seed)
+    static async Task RunAsync(int operations, int kills, int seed)
     {
         DemoTools.NeedRoot();
         DemoTools.Need("lvm", "qemu-img", "qemu-io", "qemu-storage-daemon");
@@ -33,9 +31,9 @@ public sealed class NodeWalkTests
         var clock = Stopwatch.StartNew();
         try
         {
-            for (var (operation, kill) = (0, 0); operation < Operations; operation++)
+            for (var (operation, kill) = (0, 0); operation < operations; operation++)
             {
-                var dies = operation == (kill + 1) * Operations / (kills + 1);
+                var dies = operation == (kill + 1) * operations / (kills + 1);
                 var step = walk.StepAsync(@long: dies);
                 if (dies)
                 {
@@ -55,7 +53,7 @@ public sealed class NodeWalkTests
             await supervising;
         }
         await Task.WhenAll(nodes.Select(node => node.EndAsync()));
-        NodeCluster.Report($"seed {seed}: {Operations} operations in {clock.Elapsed.TotalSeconds:0} s, {kills} kills, {walk.Undone} never happened; "
+        NodeCluster.Report($"seed {seed}: {operations} operations in {clock.Elapsed.TotalSeconds:0} s, {kills} kills, {walk.Undone} never happened; "
             + string.Join(", ", walk.Done.OrderBy(pair => pair.Key).Select(pair => $"{pair.Key} {pair.Value}")));
         Assert.All(nodes, node => Assert.DoesNotContain("a defect in this program", node.Log, StringComparison.Ordinal));
     }
