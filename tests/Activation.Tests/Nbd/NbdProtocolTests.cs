@@ -249,13 +249,19 @@ public abstract class NbdProtocolTests : IAsyncDisposable
         await client.EnterAsync(structured: false);
         var begun = Stopwatch.StartNew();
         var sending = SendAsync();
-        for (var i = 0; i < 200; i++)
+        // Replies come in any order: the read's may pass those of the last writes.
+        var errors = new SortedDictionary<ulong, uint>();
+        while (errors.Count < 201)
         {
-            Assert.Equal(28u, (await client.SimpleReplyAsync()).Error);
+            var (error, cookie) = await client.SimpleReplyAsync();
+            errors.Add(cookie, error);
+            if ((error, cookie) == (0, 1000))
+            {
+                await client.TakeAsync(512);
+            }
         }
 
-        Assert.Equal((0u, 1000ul), await client.SimpleReplyAsync());
-        await client.TakeAsync(512);
+        Assert.Equal([.. Enumerable.Range(0, 200).Select(i => ((ulong)i, 28u)), (1000ul, 0u)], errors.Select(reply => (reply.Key, reply.Value)));
         await sending;
         Assert.Equal(0, export.HeldWrites);
         Assert.InRange(begun.Elapsed, TimeSpan.FromSeconds(1.9), TimeSpan.FromSeconds(15));
