@@ -17,25 +17,27 @@ static class Failures
         [Stopped] = 18, [Defect] = 19, [nameof(RefusalCode.Denied)] = 20, [nameof(RefusalCode.Unsupported)] = 21,
     };
 
-    /// <summary>A program is one verb.</summary>
-    static (bool Json, string? Node, string Advice, string? OnConflict) mode;
+    /// <summary>Follows the tasks of one command: several may run in one process.</summary>
+    static readonly AsyncLocal<Mode?> current = new();
 
-    public static void UseJson(bool wanted) => mode.Json = wanted;
+    /// <summary>Starts a command.</summary>
+    public static void Begin(bool json) => current.Value = new Mode(json);
 
     /// <summary>What is said, too, if this node does not answer.</summary>
-    public static void AdviseWhenSilent(string node, string advice) => (mode.Node, mode.Advice) = (node, advice);
+    public static void AdviseWhenSilent(string node, string advice) => current.Value?.WhenSilent = (node, advice);
 
     /// <summary>What is said, too, if the verb ends in a conflict.</summary>
-    public static void AdviseOnConflict(string advice) => mode.OnConflict = advice;
+    public static void AdviseOnConflict(string advice) => current.Value?.OnConflict = advice;
 
     /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
     /// <param name="reason">As in <see cref="ErrorReply"/>.</param>
     /// <returns>The exit code.</returns>
     public static int Tell(string message, string code, string? reason = null)
     {
-        if (code == nameof(RefusalCode.Unavailable) && mode.Node is { } node && message.Contains(node, StringComparison.Ordinal))
+        var mode = current.Value ?? new Mode(Json: false);
+        if (code == nameof(RefusalCode.Unavailable) && mode.WhenSilent is { } at && message.Contains(at.Node, StringComparison.Ordinal))
         {
-            message = $"{message} {mode.Advice}";
+            message = $"{message} {at.Advice}";
         }
         if (code == nameof(RefusalCode.Conflict) && mode.OnConflict is { } advice)
         {
@@ -53,4 +55,11 @@ static class Failures
     /// <param name="wish">Scripts of every release may compare with 1, so others are only given to those that ask for them.</param>
     internal static int ExitCode(string code, string? wish) =>
         code == nameof(RefusalCode.Invalid) ? 2 : wish == "detailed" ? detailed[code] : 1;
+
+    sealed record Mode(bool Json)
+    {
+        public (string Node, string Advice)? WhenSilent { get; set; }
+
+        public string? OnConflict { get; set; }
+    }
 }

@@ -50,16 +50,24 @@ public static class SpmCommand
         return root;
     }
 
+    /// <summary>Runs the command as the whole process: signals stop it.</summary>
     public static async Task<int> RunAsync(string[] arguments)
     {
+        using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, EndInOrder);
+        return await RunAsync(arguments, afterSignal: TimeSpan.FromMinutes(2), CancellationToken.None);
+    }
+
+    /// <param name="afterSignal">How long the command may take to stop after SIGINT or SIGTERM; null: it handles no signals.</param>
+    internal static async Task<int> RunAsync(string[] arguments, TimeSpan? afterSignal, CancellationToken stop)
+    {
         var parsed = Create(arguments is [var first, ..] ? first : "").Parse(arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
-        Failures.UseJson(parsed.CommandResult.Children.OfType<OptionResult>().Any(option => option is { Implicit: false, Option.Name: "--json" }));
+        Failures.Begin(parsed.CommandResult.Children.OfType<OptionResult>().Any(option => option is { Implicit: false,
+            Option.Name: "--json" }));
         if (parsed.Errors.Count > 0)
         {
             return UsageErrors.Tell(parsed);
         }
-        using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, EndInOrder);
-        return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = TimeSpan.FromMinutes(2) });
+        return await parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop);
     }
 
     /// <remarks>

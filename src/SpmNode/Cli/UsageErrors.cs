@@ -19,11 +19,7 @@ static class UsageErrors
             command.Parse(["--help"]).Invoke(new InvocationConfiguration { Output = asked ? Console.Out : Console.Error });
             return asked ? 0 : 2;
         }
-        var verb = command.Name;
-        for (var above = parsed.CommandResult.Parent; above is CommandResult { Command: var group }; above = above.Parent)
-        {
-            verb = $"{group.Name} {verb}";
-        }
+        var verb = NameOf(parsed.CommandResult);
         var said = parsed.Errors.Select(error => Explain(error, parsed)).Distinct().ToList();
         // After a word that is no command of the group, that one is missing, too.
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var unknown, ..])
@@ -32,6 +28,9 @@ static class UsageErrors
         }
         return Failures.Tell($"{string.Join('\n', said)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
     }
+
+    /// <summary>The root command is named after the process, which need not be this program.</summary>
+    static string NameOf(CommandResult result) => result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
 
     static string Explain(ParseError error, ParseResult parsed)
     {

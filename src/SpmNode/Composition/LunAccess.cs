@@ -276,7 +276,7 @@ static class LunAccess
         }
     }
 
-    static OfflinePorts OfflinePorts()
+    internal static OfflinePorts OfflinePorts()
     {
         var machine = MachineId.ReadOrRandom();
         return new OfflinePorts(
