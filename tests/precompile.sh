@@ -6,7 +6,7 @@
 
 # compile_ahead BUILT OUTPUT
 compile_ahead() {
-    local project=$2/compiler.csproj processor=x64 compiler framework library references=()
+    local project=$2/compiler.csproj processor=x64 compiler framework library options references=()
     [[ $(uname -m) == aarch64 ]] && processor=arm64
     cat >"$project" <<END
 <Project Sdk="Microsoft.NET.Sdk"><ItemGroup>
@@ -20,7 +20,10 @@ END
         references+=(-r "$(printf '%s\n' "$DOTNET_ROOT/shared/Microsoft.$framework.App"/10.* | sort -V | tail -n 1)/*.dll")
     done
     for library in "$1"/*.dll; do
-        "$compiler" "$library" -o "$2/${library##*/}" -O -r "$1/*.dll" "${references[@]}" || return
+        # Most of what a start still compiles is the framework's generic code over our types. Only our libraries have symbols.
+        options=()
+        [[ -f ${library%.dll}.pdb ]] && options=(--opt-cross-module '*' --non-local-generics-module '*')
+        "$compiler" "$library" -o "$2/${library##*/}" -O "${options[@]}" -r "$1/*.dll" "${references[@]}" || return
     done
 }
 

@@ -2,6 +2,8 @@
 # code go there, then the number goes back. Everything runs at once. As the first process it must never end.
 share=$1
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
+# QEMU translates all code that .NET compiles, and flushes its caches whenever that code is mapped a second time for writing.
+export DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCounting=0 DOTNET_EnableDiagnostics=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 [ -d /run/lab/dotnet ] && export DOTNET_ROOT=/run/lab/dotnet
 for port in /sys/class/virtio-ports/vport*; do
     [ "$(cat "$port/name")" = lab ] && exec 3<>"/dev/${port##*/}"

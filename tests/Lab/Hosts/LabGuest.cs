@@ -20,7 +20,7 @@ internal sealed class LabGuest
                 sleep 0.5
             done
             echo $block >acknowledged.new && mv acknowledged.new acknowledged.$slot && echo $n >written
-            sleep 0.2
+            sleep 1
         done
         """;
 

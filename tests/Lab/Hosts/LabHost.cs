@@ -16,6 +16,9 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
     /// <summary>QEMU translates a program anew for each address at which it runs.</summary>
     private const string SameAddresses = "norandmaps";
 
+    /// <summary>An emulated CPU does not speculate, and the kernel's defences against that slow down every system call.</summary>
+    private const string NoMitigations = "mitigations=off";
+
     private const int Sigstop = 19, Sigcont = 18;
 
     private readonly LabRun _run;
@@ -57,7 +60,8 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
         [
             "-machine", "q35,accel=tcg", "-cpu", "max", "-m", "1024", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
             "-kernel", LabKernel.Image, "-initrd", run.Initramfs,
-            "-append", $"console=ttyS0 quiet panic=-1 {Clock} {SameAddresses} lab.name={name} lab.address={AddressOf(number)} lab.share={share}",
+            "-append", $"console=ttyS0 quiet panic=-1 {Clock} {SameAddresses} {NoMitigations} "
+                + $"lab.name={name} lab.address={AddressOf(number)} lab.share={share}",
             "-fsdev", "local,id=root,path=/,security_model=none,readonly=on,multidevs=remap", "-device", "virtio-9p-pci,fsdev=root,mount_tag=root",
             "-fsdev", $"local,id=share,path={share},security_model=none", "-device", "virtio-9p-pci,fsdev=share,mount_tag=share",
             "-chardev", $"socket,id=agent,path={agentSocket},server=on,wait=off",

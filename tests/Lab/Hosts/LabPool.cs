@@ -1,5 +1,7 @@
 using System.Text.Json;
+using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.Lab.Hosts;
 
@@ -30,10 +32,19 @@ internal sealed class LabPool : IAsyncDisposable
     {
         var run = LabRun.Create();
         var lun = run.CreateLun("lun", 24L << 30, sectorSize);
+        // A single host has nobody to send messages to, and starts much sooner without Akka.
+        options += hosts == 1 ? " --messages http" : "";
         var pool = new LabPool(run, lun, Device, $"--activation {activation} --watchdog {watchdog} {options}", number => run.BootAsync(number, lun));
         try
         {
-            await pool.StartAsync(Enumerable.Range(1, hosts), $"--watchdog-timeout {(watchdog == "none" ? 0 : WatchdogTimeout)} --extent-size 8M");
+            // On this machine: the command takes a third of a minute under emulation.
+            using (var device = LunAccess.OpenLun(run.At(lun.Name), readOnly: false, sectorSize))
+            {
+                await LunAccess.Creator(device).CreateAsync(new DomainOptions(
+                    Guid.NewGuid(), IoTimeoutSeconds: IoTimeout, WatchdogTimeoutSeconds: watchdog == "none" ? 0 : WatchdogTimeout,
+                    ExtentSizeBytes: 8 << 20));
+            }
+            await pool.StartAsync(Enumerable.Range(1, hosts));
             return pool;
         }
         catch
@@ -51,7 +62,7 @@ internal sealed class LabPool : IAsyncDisposable
         var pool = new LabPool(share.Run, null, $"{LabClient.Mounted}/{folder}", "", share.BootAsync);
         try
         {
-            await pool.StartAsync([2, 3], "--kind file");
+            await pool.StartAsync([2, 3], $"domain create --domain {pool._place} --io-timeout {IoTimeout} --kind file");
             return pool;
         }
         catch
@@ -127,10 +138,14 @@ internal sealed class LabPool : IAsyncDisposable
         return seen!;
     }
 
-    private async Task StartAsync(IEnumerable<int> numbers, string domainOptions)
+    /// <param name="command">Of the program, for the first host before any node starts.</param>
+    private async Task StartAsync(IEnumerable<int> numbers, string? command = null)
     {
         _nodes.AddRange((await Task.WhenAll(numbers.Select(_boot))).Select(host => new LabNode(host, _place)));
-        await _nodes[0].Host.DoAsync($"{LabNode.Program} domain create --domain {_place} --io-timeout {IoTimeout} {domainOptions}");
+        if (command is not null)
+        {
+            await _nodes[0].Host.DoAsync($"{LabNode.Program} {command}");
+        }
         await Task.WhenAll(_nodes.Select(node => node.StartAsync(_options)));
     }
 

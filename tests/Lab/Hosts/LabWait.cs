@@ -15,12 +15,15 @@ internal static class LabWait
         var started = Stopwatch.StartNew();
         while (started.Elapsed < patience)
         {
+            var asked = Stopwatch.StartNew();
             if (await holds())
             {
                 return started.Elapsed;
             }
 
-            await Task.Delay(500, TestContext.Current.CancellationToken);
+            // A question starts a shell on the host's only CPU, which the node needs: the slower the answer, the longer the pause.
+            var pause = Math.Clamp(4 * asked.Elapsed.TotalSeconds, 0.5, 3);
+            await Task.Delay(TimeSpan.FromSeconds(pause), TestContext.Current.CancellationToken);
         }
 
         Assert.Fail($"not within {patience.TotalSeconds:0} s: {what()}");
