@@ -17,6 +17,9 @@ internal sealed class MemoryArea(byte[] bytes, int sectorSize = 512) : ILeaseAre
     /// <summary>A write that is reported failed is on the disk all the same.</summary>
     public bool FailedWritesLand { get; set; }
 
+    /// <summary>Writes to this offset never return.</summary>
+    public long? HangsAt { get; set; }
+
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
         Check(false, offsetBytes, buffer.Length);
@@ -34,6 +37,11 @@ internal sealed class MemoryArea(byte[] bytes, int sectorSize = 512) : ILeaseAre
         {
             data.Span.CopyTo(bytes.AsSpan((int)offsetBytes));
             throw;
+        }
+
+        if (offsetBytes == HangsAt)
+        {
+            return new ValueTask(new TaskCompletionSource().Task);
         }
 
         data.Span.CopyTo(bytes.AsSpan((int)offsetBytes));
