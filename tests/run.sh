@@ -1,161 +1,189 @@
 # shellcheck shell=bash
-# Runs the test projects as programs, reports each and counts. Sourced by ./spm for `./spm test`, which defines what this file expects:
+# Selects tests and runs their projects as programs. Sourced by ./spm for `./spm test`, which defines what this file expects:
 #   root, state, program    the clone, the folder for what ./spm keeps, the built program
 #   say, die, build         build as in ./spm
 #   prepare_tools           of tests/tools.sh
 # It gives:
 #   run_tests ARGUMENT...   what `./spm test` does; succeeds if tests ran and none failed. The last line is `N passed, N failed`,
-#                           with `, N skipped` if any were. The whole output of each project stays in $state/tests.
+#                           with `, N skipped` if any were. The whole output of each job stays in $state/tests.
+# A job is the tests of one suite in one project, written SUITE.PROJECT.
 : "${program:?is set by ./spm, which sources this file}" "${root:?}" "${state:?}"
 
+test_usage='./spm test [SUITE|PROJECT|TEST...] [--all|--changed[=COMMIT]] [--full] [--lab core|full] [--repeat N] [--load] [--list]'
+
+# What was asked for, and the seconds that each job has.
+chosen=() only=() filters=() explicit=off repeat=1 load='' list='' limit=3600
+jobs=()
+
+# shellcheck source=tests/suites.sh
+source "$root/tests/suites.sh"
+# shellcheck source=tests/report.sh
+source "$root/tests/report.sh"
 # shellcheck source=tests/precompile.sh
 source "$root/tests/precompile.sh"
 
-test_usage='./spm test [--full] [--lab core|full] [PROJECT|TEST...]'
+# ── selecting ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-# What was asked for: projects (none: all), options for xunit, and the seconds that each project has.
-only=() filters=() limit=3600
-passed=0 failed=0 skipped=0
+misuse() { say "$1; usage: $test_usage"; exit 2; }
 
-# ── the report ──────────────────────────────────────────────────────────────────────────────────────────────────────
+among() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-seconds() { local t=${EPOCHREALTIME/[.,]/}; printf '%d.%d' $(((t - $1) / 1000000)) $(((t - $1) / 100000 % 10)); }
-
-# The report of xunit without what other tests say and without its own chatter.
-failures_of() {
-    awk '/^  (Discovering|Discovered|Starting|Finished):/ || /^=== TEST/ { skip = 0; next }
-         /^Ok, passed [0-9]+ tests\.$/ { next }
-         /^    [^ ].*(\[(SKIP|PASS)\]$|\[OUTPUT\] )/ { skip = 1; next }
-         /^ ? ? ? ?[^ ]/ { skip = 0 }
-         !skip' "$1"
+# choose_changed [COMMIT] : by all that differs from it, or else from the upstream branch; uncommitted and new files count.
+choose_changed() {
+    local base paths
+    base=$(git -C "$root" merge-base HEAD "${1:-"@{upstream}"}" 2>/dev/null) ||
+        misuse "git does not know ${1:-an upstream branch} here: name the base with --changed=COMMIT"
+    mapfile -d '' paths < <(git -C "$root" diff -z --name-only --no-renames "$base"; git -C "$root" ls-files -z --others --exclude-standard)
+    mapfile -t -O "${#chosen[@]}" chosen < <(echo default; suites_for "${paths[@]}")
 }
-
-# Each failed test with the beginning of its message and its line: whoever keeps only the end of a run still learns what failed.
-causes_of() {
-    awk -v project="$2" '/^    [^ ].*(\[FAIL\]$|Cleanup Failure|\[FATAL ERROR\])/ { sub(/^ +/, ""); sub(/ \[FAIL\]$/, ""); print "failed: " project ": " $0; left = 6; open = 1; next }
-         /^ ? ? ? ?[^ ]/ || /^      Output:/ { open = 0 }
-         /^      Stack Trace:/ { left = 0 }
-         open && /^        tests\/.*Tests\.cs\(/ { sub(/: at .*/, ""); sub(/^ +/, ""); print "    " $0; open = 0 }
-         open && NF && left-- > 0 { print substr($0, 3, 300) }' "$1"
-}
-
-skips_of() {
-    awk -v project="$2" '/^    [^ ].*\[SKIP\]$/ { name = $0; sub(/^ +/, "", name); sub(/ \[SKIP\]$/, "", name); want = 1; next }
-         want && /^      / { sub(/^ +/, ""); print "skipped: " project ": " name ": " $0 }
-         { want = 0 }' "$1"
-}
-
-# finish NAME STATUS START : reports one project and adds it to the totals.
-finish() {
-    local name=$1 status=$2 start=$3 log=$state/tests/$1.log counts total=0 errors=0 bad=0 skip=0 notrun=0 problem=''
-    counts=$(sed -nE 's/^   .* Total: ([0-9]+)(, Errors: ([0-9]+), Failed: ([0-9]+), Skipped: ([0-9]+), Not Run: ([0-9]+).*)?$/\1 \3 \4 \5 \6/p' "$log" | tail -n 1)
-    read -r total errors bad skip notrun <<<"$counts"
-    total=${total:-0} errors=${errors:-0} bad=${bad:-0} skip=${skip:-0} notrun=${notrun:-0}
-    if ((status == 124 || status == 137)); then
-        problem="did not end within $limit s and was stopped (a 'Long Running Test' line above names the test; SPM_TEST_TIMEOUT=SECONDS allows more)"
-    elif [[ -z $counts ]]; then
-        problem="crashed before it reported (exit $status)"
-    elif ((status != 0 && bad + errors == 0)); then
-        problem="ended with exit $status although no test failed"
-    fi
-    if [[ -n $problem || $bad -gt 0 || $errors -gt 0 ]]; then
-        echo "── $name"
-        failures_of "$log"
-        causes_of "$log" "$name" >>"$state/tests/causes"
-        [[ -n $problem ]] && { echo "failed: $name $problem. Whole output: $log" | tee -a "$state/tests/causes"; bad=$((bad + 1)); }
-    fi
-    local good=$((total - bad - errors - skip - notrun))
-    ((good < 0)) && good=0
-    passed=$((passed + good)) failed=$((failed + bad + errors)) skipped=$((skipped + skip))
-    ((total + bad > 0)) && printf '%-20s %5d passed %4d failed %4d skipped %8s s\n' "$name" "$good" $((bad + errors)) "$skip" "$(seconds "$start")"
-    sed -nE 's/^ +[^ ]+ \[OUTPUT\] (figure: )/  \1/p' "$log"
-    skips_of "$log" "$name" >>"$state/tests/skips"
-}
-
-# ── the run ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 read_arguments() {
-    local full=''
     while (($# > 0)); do
         case $1:${2:-} in
             --lab:core) only+=(Lab); shift ;;
-            --lab:full) only+=(Lab); full=1; shift ;;
-            --full:*) full=1 ;;
-            -h:* | -\?:* | --help:*) echo "usage: $test_usage"; exit 0 ;;
-            -*) say "unknown option $1; usage: $test_usage"; exit 2 ;;
-            *) if [[ -f $root/tests/$1/$1.csproj ]]; then only+=("$1"); else filters+=(-method "*$1*"); fi ;;
+            --lab:full) only+=(Lab); explicit=on; shift ;;
+            --full:*) explicit=on ;;
+            soak:*) explicit=only ;;
+            --all:*) chosen+=(default "${suites[@]}") ;;
+            --changed:*) choose_changed ;;
+            --changed=*) choose_changed "${1#*=}" ;;
+            --repeat:*) repeat=${2:-}; shift ;;
+            --load:*) load=1 ;;
+            --list:*) list=1 ;;
+            -h:* | -\?:* | --help:*) printf '%s\n' "usage: $test_usage" "suites: default ${suites[*]} soak"; exit 0 ;;
+            -*) misuse "unknown option $1" ;;
+            *)
+                if among "$1" default "${suites[@]}"; then chosen+=("$1")
+                elif [[ -f $root/tests/$1/$1.csproj ]]; then only+=("$1")
+                else filters+=(-method "*$1*"); fi
+                ;;
         esac
         shift
     done
-    if [[ -n $full ]]; then
-        filters+=(-explicit on)
-        limit=7200
-    fi
+    [[ $repeat =~ ^[1-9][0-9]*$ ]] || misuse "--repeat takes a number of runs, not '$repeat'"
+    [[ $explicit == off ]] || limit=14400
     limit=${SPM_TEST_TIMEOUT:-$limit}
-    [[ $limit =~ ^[1-9][0-9]*$ ]] || { say "SPM_TEST_TIMEOUT=$limit is not a number of seconds."; exit 2; }
+    [[ $limit =~ ^[1-9][0-9]*$ ]] || misuse "SPM_TEST_TIMEOUT=$limit is not a number of seconds"
+    if ((${#chosen[@]} == 0)); then
+        chosen=(default)
+        [[ ${#only[@]} -eq 0 && ${#filters[@]} -eq 0 && $explicit == off ]] || chosen+=("${suites[@]}")
+    fi
 }
 
-project_of() { case $1 in *.Seeds | Interop.* | Lab.*) echo "${1%.*}" ;; *) echo "$1" ;; esac; }
+runner_of() { echo "$root/tests/$1/bin/Release/net10.0/$1"; }
 
-# One a line, in the order in which they start. The seeds are alone, since how many there are in their time depends on it. Then comes what
-# only computes, the slow ones first. Then the nodes, whose leases must not wait for a processor, beside tests that mostly sleep. At the end
-# the virtual hosts, each with a core.
-projects_to_run() {
-    local name project
-    for name in Simulation.Seeds Interop SpmNode.Tests Simulation LocalPool.Tests "$root"/tests/*/*.csproj \
-        Interop.Nodes SanlockInterop Interop.Waiting Lab.Thin Lab.Share Lab; do
-        [[ $name == */Lab.csproj || $name == */SanlockInterop.csproj ]] && continue
-        name=${name##*/} name=${name%.csproj} project=$(project_of "$name")
-        # Its program alone may be left of a project that is gone.
-        [[ -f $root/tests/$project/$project.csproj && -x $root/tests/$project/bin/Release/net10.0/$project ]] || continue
-        [[ ${#only[@]} -eq 0 || " ${only[*]} " == *" $project "* ]] && printf '%s\n' "$name"
-    done | awk '!seen[$0]++'
-}
-
-# run_projects NAME... : two at a time, since more would only make each other's timings worse.
-run_projects() {
-    local name project part pid status start
-    local -A name_of=() start_of=()
-    # These need one virtual host each, so the two groups run side by side.
-    local thin=(-class '*.Lab.Thin*' -class '*.LinkedVolumeTests') share=(-class '*.ShareTests' -class '*.FileDomainTests' -class '*.MappedVolumeTests')
-    local nodes=(-class '*.Interop.Nodes.*' -class '*.Interop.Live.*' -class '*.Interop.Demo.*' -class '*.Interop.Guest.*' -class '*.Interop.Released.*'
-        -class '*.TwoMachinesTests' -class '*.Machines.TokenTests')
-    local waiting=(-class '*.CutNetworkTests' -class '*.SleepTests' -class '*.WdmdTests' -class '*SanlockTests' -class '*.CliLease*')
-    trap 'kill "${!name_of[@]}" 2>/dev/null; wait; exit 130' INT TERM HUP
-
-    for name in "$@" ''; do
-        # These begin when all before them have ended. The empty name waits for all.
-        while ((${#name_of[@]} >= 2)) || [[ ( -z $name || $name =~ ^(Interop.Nodes|Lab.Thin|Lab)$ || " ${name_of[*]-} " == *.Seeds* ) && ${#name_of[@]} -gt 0 ]]; do
-            wait -n -p pid "${!name_of[@]}" 2>/dev/null     # a crash is reported below, not by the shell
-            status=$?
-            finish "${name_of[$pid]}" "$status" "${start_of[$pid]}"
-            unset "name_of[$pid]"
+select_jobs() {
+    local suite project
+    for suite in default "${suites[@]}"; do
+        among "$suite" "${chosen[@]}" || continue
+        for project in ${projects_of[$suite]}; do
+            if ((${#only[@]} == 0)) || among "$project" "${only[@]}"; then jobs+=("$suite.$project"); fi
         done
-        [[ -n $name ]] || continue
-        start=${EPOCHREALTIME/[.,]/} project=$(project_of "$name")
-        case $name in
-            Simulation.Seeds) part=(-trait part=seeds) ;;
-            Simulation) part=(-trait- part=seeds) ;;
-            Interop) part=("${nodes[@]/#-class/-class-}" "${waiting[@]/#-class/-class-}") ;;
-            Interop.Nodes) part=("${nodes[@]}") ;;
-            Interop.Waiting) part=(-maxThreads 1 "${waiting[@]}") ;;
-            Lab.Thin) part=(-showLiveOutput "${thin[@]}") ;;
-            Lab.Share) part=(-showLiveOutput "${share[@]}") ;;
-            Lab) part=(-showLiveOutput "${thin[@]/#-class/-class-}" "${share[@]/#-class/-class-}") ;;
-            *) part=() ;;
-        esac
-        # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.
-        setpriv --pdeathsig TERM timeout -k 10 "$limit" "$root/tests/$project/bin/Release/net10.0/$project" -noColor -noLogo \
-            -longRunning 60 -xml "$state/tests/$name.xml" "${filters[@]}" "${part[@]}" >"$state/tests/$name.log" 2>&1 </dev/null 8>&- &
-        name_of[$!]=$name start_of[$!]=$start
+    done
+}
+
+# Leaves out the jobs in which no test has the name that was asked for, so that their tools are not installed. Needs the build.
+drop_empty_jobs() {
+    local job project kept=()
+    local -A found=()
+    for job in "${jobs[@]}"; do
+        project=${job#*.}
+        [[ -v found[$project] ]] || found[$project]=$("$(runner_of "$project")" -list full/json "${filters[@]}" | sed 's/{"Assembly"/\n/g' |
+            sed -nE 's/.*"suite":\["([^"]+)".*/\1/p; t; s/.*"Method".*/default/p' | sort -u | tr '\n' ' ')
+        among "${job%%.*}" "${found[$project]}" && kept+=("$job")
+    done
+    jobs=("${kept[@]}")
+}
+
+# ── running ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+# start_job JOB : in the background.
+start_job() {
+    local suite=${1%%.*} options=("${filters[@]}")
+    rm -f "$state/tests/$1.xml"
+    if [[ $suite == default ]]; then options+=(-trait- 'suite=*'); else options+=(-trait "suite=$suite"); fi
+    [[ $suite == lab-* ]] && options+=(-showLiveOutput)
+    [[ ${CI:-} == true ]] && options+=(-failSkips)
+    # Most processes live for seconds: they optimise a method after 0x800 calls, not after 30. And a dozen of them share the cores,
+    # so their idle threads sleep instead of spinning.
+    local -x DOTNET_TC_CallCountThreshold=800 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+    # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.
+    setpriv --pdeathsig TERM timeout -k 10 "$limit" "$(runner_of "${1#*.}")" -noColor -noLogo \
+        -longRunning 60 -maxThreads "${classes_of[$suite]}" -explicit "$explicit" -xml "$state/tests/$1.xml" "${options[@]}" \
+        >"$state/tests/$1.log" 2>&1 </dev/null 8>&- &
+}
+
+# Starts each job as soon as its load fits beside those that run. A little more than the cores carry keeps them busy; much more
+# would make nodes miss their leases.
+run_jobs() {
+    local job pid status waiting=("${jobs[@]}") later free=$(($(nproc) * 10 + 5))
+    local -A job_of=() start_of=()
+    trap 'kill "${!job_of[@]}" 2>/dev/null; exit 130' INT TERM HUP
+    while ((${#waiting[@]} + ${#job_of[@]} > 0)); do
+        later=()
+        for job in "${waiting[@]}"; do
+            if ((${load_of[${job%%.*}]} <= free || ${#job_of[@]} == 0)); then
+                start_job "$job"
+                job_of[$!]=$job start_of[$!]=${EPOCHREALTIME/[.,]/} free=$((free - ${load_of[${job%%.*}]}))
+            else
+                later+=("$job")
+            fi
+        done
+        waiting=("${later[@]}")
+        wait -n -p pid "${!job_of[@]}" 2>/dev/null     # a crash is reported below, not by the shell
+        status=$? job=${job_of[$pid]}
+        finish "$job" "$status" "${start_of[$pid]}"
+        free=$((free + ${load_of[${job%%.*}]}))
+        unset "job_of[$pid]"
     done
     trap - INT TERM HUP
 }
 
+# One busy process for each core. They end with this script.
+start_load() {
+    local core
+    for ((core = 0; core < $(nproc); core++)); do
+        setpriv --pdeathsig KILL sh -c 'while :; do :; done' </dev/null >/dev/null 2>&1 8>&- &
+    done
+}
+
+# The default tier installs nothing and downloads nothing.
+prepare_jobs() {
+    local job needed=() starting=()
+    for job in "${jobs[@]}"; do
+        [[ $job == default.* ]] && continue
+        read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
+        among "${job#*.}" Interop Lab LocalPool.Tests SanlockInterop && starting+=("${job#*.}")
+        [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel sqlite3)
+    done
+    ((${#needed[@]} == 0)) || prepare_tools "${needed[@]}"
+    precompile "${starting[@]}"
+}
+
+summarize() {
+    local suite left=() totals="$passed passed, $failed failed"
+    cat "$state"/tests/{skips,causes}
+    for suite in default "${suites[@]}"; do
+        [[ " ${jobs[*]}" == *" $suite."* ]] || left+=("$suite")
+    done
+    [[ $explicit != off ]] || left+=(soak)
+    if ((passed + failed + skipped == 0)); then
+        say "no test ran: is '$*' a suite, a project in tests/, or part of a test's name? Tests of the soak need --full."
+    elif ((${#left[@]} > 0)); then
+        echo "not run: ${left[*]} (./spm test SUITE, --changed or --all)"
+    fi
+    ((skipped == 0)) || totals+=", $skipped skipped"
+    echo "$totals"
+}
+
 run_tests() {
-    local projects starting
+    local round
     read_arguments "$@"
-    prepare_tools lab
+    select_jobs
+    if [[ -n $list ]]; then
+        printf '%s\n' "${jobs[@]%%.*}" | uniq
+        return
+    fi
 
     mkdir -p "$state/tests" || die "cannot create $state: make the clone writable."
     exec 8>"$state/tests/lock"
@@ -167,23 +195,16 @@ run_tests() {
         echo "0 passed, 1 failed"
         exit 1
     fi
+    ((${#filters[@]} == 0)) || drop_empty_jobs
+    prepare_jobs
 
-    rm -f "$state"/tests/*.{log,xml}
     : >"$state/tests/skips" && : >"$state/tests/causes"
-    mapfile -t projects < <(projects_to_run)
-    mapfile -t starting < <(printf '%s\n' "${projects[@]}" | grep -xE 'Interop|Lab|LocalPool.Tests|SanlockInterop')
-    precompile "${starting[@]}"
-    # Most processes live for seconds: they optimise a method after 0x800 calls, not after 30.
-    DOTNET_TC_CallCountThreshold=800 run_projects "${projects[@]}"
-
-    cat "$state"/tests/{skips,causes}
-    if ((passed + failed + skipped == 0)); then
-        say "no test ran: is the filter ($*) the name of a project in tests/ or part of a test's name?"
-    fi
-    if ((skipped > 0)); then
-        echo "$passed passed, $failed failed, $skipped skipped"
-    else
-        echo "$passed passed, $failed failed"
-    fi
+    [[ -z $load ]] || start_load
+    # Stops at the first round with a failure, whose logs then stay.
+    for ((round = 1; round <= repeat && failed == 0; round++)); do
+        ((repeat == 1)) || echo "round $round of $repeat"
+        run_jobs
+    done
+    summarize "$@"
     ((failed == 0 && passed > 0))
 }

@@ -4,8 +4,8 @@
 #   state       the folder for everything ./spm keeps; the tools go to $state/tools
 #   say, die    a message; a message and the end
 # It gives:
-#   prepare_tools [KIND]   fetches what is missing, names what could not be had, exports PATH and the variables below;
-#                          lab: also a kernel and programs for the virtual hosts (SPM_LAB); thin: also the tools of thin pools
+#   prepare_tools TOOL...  fetches those that are missing, names what could not be had, exports PATH and the variables below;
+#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi or nfs
 #   prepare_kernel         after it: only that kernel; fails if there is none
 #   export_sanlock         exports SPM_SANLOCK and SPM_SANLOCK_LIB if sanlock is unpacked; fetches nothing
 tools=${state:?is set by ./spm, which sources this file}/tools
@@ -16,19 +16,21 @@ policy=/usr/sbin/policy-rc.d
 policy_mark='# placed by ovirt-spm while it installs packages'
 
 # The package that brings each command on Debian.
-declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-utils [qemu-io]=qemu-utils [lvs]=lvm2 [thin_check]=thin-provisioning-tools
-    [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl [chromium]=chromium
-    [mkfs.btrfs]=btrfs-progs [strace]=strace)
+declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-utils [qemu-storage-daemon]=qemu-system-common [lvs]=lvm2
+    [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
+    [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
+    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3)
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
 on_debian() { [[ -f /etc/debian_version ]] && have apt-get && have dpkg; }
 
+# missing_commands TOOL...
 missing_commands() {
     local command
-    for command in "${!package_of[@]}"; do
-        have "$command" || printf '%s\n' "$command"
-    done | LC_ALL=C sort
+    for command; do
+        [[ -z ${package_of[$command]:-} ]] || have "$command" || printf '%s\n' "$command"
+    done | LC_ALL=C sort -u
 }
 
 # ── installed packages ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -164,16 +166,13 @@ unpack() {
 # ── both ────────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 prepare_tools() {
-    local missing packages command
-    # The demo opens no page, traces nothing, and has a pool of lvm2 only when asked.
-    [[ ${1:-} == lab ]] || unset 'package_of[chromium]' 'package_of[strace]'
-    [[ -n ${1:-} ]] || unset 'package_of[thin_check]'
+    local missing packages command asked=" $* "
     export PATH=$PATH:/usr/sbin:/sbin
     mkdir -p "$tools" || die "cannot create $tools: make the clone writable."
     exec 6>"$tools/lock"
     flock 6
 
-    missing=$(missing_commands)
+    missing=$(missing_commands "$@")
     if [[ -n $missing ]] && on_debian && ((EUID == 0)); then
         packages=$(for command in $missing; do printf '%s\n' "${package_of[$command]}"; done | sort -u | tr '\n' ' ')
         say "installing $packages(no service is started; log: ${tools#"$PWD/"}/install.log)"
@@ -182,19 +181,22 @@ prepare_tools() {
             install_packages \"\$@\"" install "$tools/installing" $packages >"$tools/install.log" 2>&1 </dev/null 6>&- ||
             { say "installing failed:"; tail -n 5 "$tools/install.log" >&2; }
         hash -r
-        missing=$(missing_commands)
+        missing=$(missing_commands "$@")
     fi
-    on_debian && [[ -z ${SPM_SANLOCK:-} ]] && unpack sanlock
-    [[ ${1:-} == lab ]] && on_debian && [[ -z ${SPM_LAB:-} ]] && unpack lab && { unpack iscsi; unpack nfs; }
-    if [[ ${1:-} == lab ]] && ! have promtool; then
-        on_debian && unpack promtool && export PATH=$PATH:$tools/promtool || missing="$missing prometheus"
+    if on_debian; then
+        [[ $asked == *' sanlock '* && -z ${SPM_SANLOCK:-} ]] && unpack sanlock
+        [[ $asked == *' promtool '* ]] && ! have promtool && unpack promtool && export PATH=$PATH:$tools/promtool
+        if [[ $asked == *' kernel '* && -z ${SPM_LAB:-} ]] && unpack lab; then
+            export SPM_LAB=$tools/lab
+            [[ $asked == *' iscsi '* ]] && unpack iscsi
+            [[ $asked == *' nfs '* ]] && unpack nfs
+        fi
     fi
     exec 6>&-
     export_sanlock
-    [[ -n ${SPM_SANLOCK:-} ]] || missing="$missing sanlock"
-    if [[ ${1:-} == lab && -z ${SPM_LAB:-} ]]; then
-        [[ -f $tools/lab/vmlinuz ]] && export SPM_LAB=$tools/lab || missing="$missing linux-image-amd64"
-    fi
+    [[ $asked == *' sanlock '* && -z ${SPM_SANLOCK:-} ]] && missing="$missing sanlock"
+    [[ $asked == *' promtool '* ]] && ! have promtool && missing="$missing prometheus"
+    [[ $asked == *' kernel '* && -z ${SPM_LAB:-} ]] && missing="$missing linux-image-amd64"
 
     for command in $missing; do
         say "missing: $command (Debian package ${package_of[$command]:-$command}); what is checked with it will be skipped."

@@ -5,9 +5,9 @@ internal static class AsyncWait
 {
     public static async Task UntilAsync(Func<bool> happened)
     {
-        for (var tries = 0; !happened(); tries++)
+        for (var waiting = System.Diagnostics.Stopwatch.StartNew(); !happened();)
         {
-            Assert.True(tries < 2000, "It did not happen within 10 s.");
+            Assert.True(waiting.Elapsed < Hang.Limit, "It did not happen.");
             await Task.Delay(5);
         }
     }

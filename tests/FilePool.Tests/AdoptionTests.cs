@@ -5,6 +5,7 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.FilePool.Tests;
 
 /// `--adopt`: a file that is there already becomes a volume, and not one byte of it is copied.
+[Trait("suite", "formats")]
 public sealed class AdoptionTests : IAsyncLifetime
 {
     const long MiB = 1 << 20;

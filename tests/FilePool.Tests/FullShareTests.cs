@@ -7,6 +7,7 @@ using OvirtSpm.Volumes.Foreign;
 namespace OvirtSpm.FilePool.Tests;
 
 /// A file system of its own that is full, or may only be read.
+[Trait("suite", "local")]
 public sealed class FullShareTests : IDisposable
 {
     const long MiB = 1 << 20;

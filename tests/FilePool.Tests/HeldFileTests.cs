@@ -5,6 +5,7 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.FilePool.Tests;
 
 /// F2: whoever writes the file of a volume has it alone, and the lock on it is one that QEMU knows.
+[Trait("suite", "formats")]
 public sealed class HeldFileTests
 {
     const long MiB = 1 << 20;

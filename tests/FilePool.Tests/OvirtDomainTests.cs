@@ -18,6 +18,7 @@ public sealed class OvirtDomainTests
         Base = "2b2b2b2b-0000-4000-8000-000000000001", Leaf = "2b2b2b2b-0000-4000-8000-000000000002";
 
     [Fact]
+    [Trait("suite", "formats")]
     public async Task It_is_read_without_a_byte_a_time_or_a_name_changed()
     {
         var above = Directory.CreateTempSubdirectory("spm-ovirt-").FullName;
@@ -46,6 +47,7 @@ public sealed class OvirtDomainTests
     }
 
     [Fact]
+    [Trait("suite", "sanlock")]
     public async Task Sanlock_sees_our_host_and_the_SPM()
     {
         SanlockTool.SkipWhenMissing();

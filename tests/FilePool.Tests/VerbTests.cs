@@ -7,6 +7,7 @@ using OvirtSpm.Volumes.Foreign;
 namespace OvirtSpm.FilePool.Tests;
 
 /// Every verb on real files, and what QEMU's own programs say of the result.
+[Trait("suite", "formats")]
 public sealed class VerbTests
 {
     const long MiB = 1 << 20;
@@ -260,7 +261,10 @@ public sealed class VerbTests
         var spm = await share.LeadAsync();
         var disk = await spm.CreateAsync();
         Qemu.Write(share.FileOf(disk.Volume), 8, "0", "20M");
+        File.AppendAllBytes(share.FileOf(disk.Volume), new byte[100 << 20]);
         await spm.AskAsync(new VolumeChange.Reduce { Volume = disk.Volume });
+        // A leaf keeps room to grow: here all that a disk of 64 MiB can need.
+        Assert.Equal(71 << 20, new FileInfo(share.FileOf(disk.Volume)).Length);
         Qemu.IsClean(share.FileOf(disk.Volume));
         Qemu.Reads(share.FileOf(disk.Volume), 8, "0", "20M");
     }

@@ -6,6 +6,7 @@ using OvirtSpm.LvmMetadata.Store;
 namespace OvirtSpm.Interop;
 
 /// <summary>Stock lvm2 and we change linear volumes of a group in turn; volumes of every other kind stand between them and keep every byte.</summary>
+[Trait("suite", "formats")]
 public sealed class LvmAllKindsTests
 {
     private const string Name = "kinds";

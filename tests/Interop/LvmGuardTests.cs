@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Cli;
 namespace OvirtSpm.Interop;
 
 /// <summary>A guarded domain before stock lvm2 of a host that knows nothing of it.</summary>
+[Trait("suite", "formats")]
 public sealed class LvmGuardTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Interop;
 
+[Trait("suite", "formats")]
 public sealed partial class LvmInteropTests
 {
     private const string Name = "5a7b3c2d-0f0e-4d6c-8b9a-aabbccddeeff";

@@ -6,6 +6,7 @@ using OvirtSpm.Leases.Resource;
 namespace OvirtSpm.Interop;
 
 /// <summary>The real sanlock reads ours, we read theirs, and neither takes what the other holds.</summary>
+[Trait("suite", "sanlock")]
 public class SanlockTests
 {
     private const int MiB = 1 << 20;
@@ -117,13 +118,13 @@ public class SanlockTests
             Assert.Equal((1, 1ul, "their-host"), (live.OwnerId, live.Generation, live.Name));
             var waiting = lease.AcquireAsync(new(WaitForDeadOwner: true, WaitForLiveOwner: true), CancellationToken.None).AsTask();
             holder.Kill();
-            Assert.Equal(new AcquireOutcome.Acquired(2), await waiting.WaitAsync(TimeSpan.FromSeconds(30)));
+            Assert.Equal(new AcquireOutcome.Acquired(2), await waiting.WaitAsync(Hang.Limit));
         }
 
         // Ours: the daemon refuses it while we renew, and gets it when we gave it back.
         using (var refused = daemon.Hold(Resource(area)))
         {
-            await refused.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            await refused.WaitForExitAsync().WaitAsync(Hang.Limit);
             Assert.Equal(ConfirmOutcome.Ours, await lease.ConfirmAsync());
         }
 
@@ -142,7 +143,7 @@ public class SanlockTests
 
     private static async Task OwnedByAsync(ResourceLease lease, int owner)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var limit = new CancellationTokenSource(Hang.Limit);
         while (await lease.PeekAsync() is var view && (view.OwnerId != owner || view.IsFree))
         {
             await Task.Delay(50, limit.Token);

@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Linux;
 namespace OvirtSpm.Interop;
 
 /// <summary>Our client of wdmd against the real daemon: 3.8.5 has its device open from the start, later ones open it when a client asks.</summary>
+[Trait("suite", "sanlock")]
 public sealed class WdmdTests
 {
     static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);

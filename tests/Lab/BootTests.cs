@@ -2,6 +2,7 @@ using OvirtSpm.Lab.Hosts;
 
 namespace OvirtSpm.Lab;
 
+[Trait("suite", "lab-block")]
 public class BootTests
 {
     [Theory]

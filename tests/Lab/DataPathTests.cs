@@ -6,6 +6,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>The ways of a guest's and the SPM's writes to a SCSI disk, in Debian's kernel.</summary>
 [Collection(nameof(SharedPool))]
+[Trait("suite", "lab-block")]
 public class DataPathTests(SharedPool shared, ITestOutputHelper output)
 {
     [Fact]

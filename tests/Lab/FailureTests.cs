@@ -5,6 +5,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>The SPM's host is powered off, or stands still and goes on later.</summary>
 [Collection(nameof(SharedPool))]
+[Trait("suite", "lab-block")]
 public class FailureTests(SharedPool shared, ITestOutputHelper output)
 {
     [Fact]

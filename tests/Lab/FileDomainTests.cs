@@ -4,6 +4,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>A domain in a directory on a server of NFS, changed by the program's verbs on two hosts.</summary>
 [Collection(nameof(SharedShare))]
+[Trait("suite", "lab-nfs")]
 public class FileDomainTests(SharedShare shared, ITestOutputHelper output)
 {
     /// F1, and each state in which a killed SPM would have left the domain. The SPM stands still in the middle of a merge, cut off, until the server

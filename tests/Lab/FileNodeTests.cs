@@ -5,6 +5,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>Two nodes that serve a domain in a directory on a server of NFS.</summary>
 [Collection(nameof(SharedShare))]
+[Trait("suite", "lab-nfs")]
 public class FileNodeTests(SharedShare shared, ITestOutputHelper output)
 {
     /// The guest's image is open on the host whose node is killed first; that node comes back, and leads when the other host is cut off.

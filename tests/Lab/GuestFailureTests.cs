@@ -5,6 +5,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>What guests write, and where, when hosts and nodes die below or beside them.</summary>
 [Collection(nameof(SharedPool))]
+[Trait("suite", "lab-block")]
 public class GuestFailureTests(SharedPool shared, ITestOutputHelper output)
 {
     /// R11: nobody but a person knows that the host writes no more.

@@ -3,12 +3,13 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>A LUN over iSCSI by two portals, joined by multipathd: everything between the node and the disk is what a data centre has.</summary>
+[Trait("suite", "lab-paths")]
 public class IscsiTests(ITestOutputHelper output)
 {
     /// <summary>The lease lasts for 80 s, and so long does multipath queue what has no path: as <c>spm status</c> advises.</summary>
     private const int IoTimeout = 10, NoPathRetry = 16;
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Portals_fail_and_come_back_below_a_node_that_goes_on()
     {
         LabIscsi.SkipUnlessThere();

@@ -6,6 +6,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Volumes that are used before their template was fetched, in a real kernel, with stock lvm2 beside them.</summary>
+[Trait("suite", "lab-thin")]
 public class LinkedVolumeTests
 {
     /// <summary>For what starts a program, while other hosts are emulated beside this one.</summary>

@@ -4,6 +4,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Stock lvm2 in the same hosts: how long it takes for what we do, and what it says while we do it.</summary>
+[Trait("suite", "lab-block")]
 public class LvmBesideUsTests(ITestOutputHelper output)
 {
     /// <summary>What lvm2 warns of when it reads, without a lock, beside another host that writes: between the text and the kernel's map, or between the

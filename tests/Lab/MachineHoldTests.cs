@@ -4,6 +4,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>What people do to a guest's QEMU while a write of the guest waits behind the end of its volume and there is no SPM.</summary>
+[Trait("suite", "lab-block")]
 public class MachineHoldTests(ITestOutputHelper output)
 {
     private const int HoldLimit = 12, All = 10 * LabMachine.Round;

@@ -4,6 +4,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>The path to the LUN fails below a guest with a kernel of its own, and comes back.</summary>
+[Trait("suite", "lab-block")]
 public class MachineStorageTests(ITestOutputHelper output)
 {
     private const int All = 8 * LabMachine.Round;

@@ -3,6 +3,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>A guest with a kernel of its own writes past the end of its thin disk again and again.</summary>
+[Trait("suite", "lab-block")]
 public class MachineTests(ITestOutputHelper output)
 {
     /// <summary>Half of it is written before, half after the SPM is lost.</summary>

@@ -4,6 +4,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Work on a running guest whose volumes a real device-mapper maps.</summary>
+[Trait("suite", "lab-block")]
 public class MappedLiveTests
 {
     [Theory(Explicit = true)]

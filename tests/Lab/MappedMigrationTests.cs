@@ -5,6 +5,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>A migration between two kernels, of a guest whose volumes a real device-mapper maps.</summary>
+[Trait("suite", "lab-block")]
 public class MappedMigrationTests
 {
     [Fact(Explicit = true)]

@@ -8,6 +8,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>What a guest opens with <c>--activation auto</c>, beside the map that lvm2 would make and the same sectors of the bare LUN.</summary>
 /// <remarks>The speed is printed and not judged. That the LUN gets no byte more than the guest sent, is.</remarks>
+[Trait("suite", "lab-block")]
 public class MappedSpeedTests(ITestOutputHelper output)
 {
     [Fact(Explicit = true)]

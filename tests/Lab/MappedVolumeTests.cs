@@ -3,6 +3,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Activation by device-mapper in a real kernel, beside stock lvm2 and dmsetup.</summary>
+[Trait("suite", "lab-maps")]
 public class MappedVolumeTests(ITestOutputHelper output)
 {
     private const long MiB = 1 << 20;

@@ -3,11 +3,12 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>A LUN that a host reaches by two paths, joined by the kernel's dm-multipath. multipathd is not there: what it would do is done by hand.</summary>
+[Trait("suite", "lab-paths")]
 public class MultipathTests(ITestOutputHelper output)
 {
     private const string Wwid = "36001405abcdef0123456789abcdef012", Map = $"/dev/mapper/{Wwid}";
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Paths_fail_and_come_back_below_a_node_that_goes_on()
     {
         await using var run = LabRun.Create();

@@ -5,6 +5,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>A directory on a server of NFS 4, and two hosts that have it mounted: what the rules of a domain on files rely on.</summary>
 [Collection(nameof(SharedShare))]
+[Trait("suite", "lab-nfs")]
 public class ShareTests(SharedShare shared, ITestOutputHelper output)
 {
     [Fact]

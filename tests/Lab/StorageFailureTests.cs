@@ -5,6 +5,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>The SPM's path to the LUN, or to the other hosts, is away and comes back.</summary>
 [Collection(nameof(SharedPool))]
+[Trait("suite", "lab-block")]
 public class StorageFailureTests(SharedPool shared, ITestOutputHelper output)
 {
     [Fact(Explicit = true)]

@@ -4,6 +4,7 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Writes behind the end of a mapped volume, in a real kernel.</summary>
+[Trait("suite", "lab-block")]
 public class TailTests(ITestOutputHelper output)
 {
     private const long MiB = 1 << 20;

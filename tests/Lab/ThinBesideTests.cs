@@ -4,6 +4,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>A domain beside what an administrator has in his group: none of it changes, whatever is done.</summary>
 [Collection(nameof(SharedThin))]
+[Trait("suite", "lab-thin")]
 public class ThinBesideTests(SharedThin shared)
 {
     private const string Domain = "--domain vg:data";

@@ -4,6 +4,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>The program is killed after commands of lvm2 that change a volume: its successor finds the volume whole, or nothing of it.</summary>
 [Collection(nameof(SharedThin))]
+[Trait("suite", "lab-thin")]
 public class ThinCrashTests(SharedThin shared)
 {
     private const string Domain = "--domain vg:fast", Published = "lvchange *--deltag SPM_UNFINISHED*";

@@ -3,6 +3,7 @@ using OvirtSpm.Lab.Hosts;
 
 namespace OvirtSpm.Lab;
 
+[Trait("suite", "lab-thin")]
 public class ThinDemoTests(ITestOutputHelper output)
 {
     /// Nothing of it is left, not even of one that was killed.

@@ -6,6 +6,7 @@ namespace OvirtSpm.Lab;
 
 /// <summary>Domains of thin volumes in a real kernel, with stock lvm2 and thin-provisioning-tools as judges.</summary>
 [Collection(nameof(SharedThin))]
+[Trait("suite", "lab-thin")]
 public class ThinTests(SharedThin shared, ITestOutputHelper output)
 {
     private const string Domain = "--domain vg:fast";

@@ -4,10 +4,11 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>R21: a watchdog resets a host that stands still with the SPM lease, and no other.</summary>
+[Trait("suite", "lab-block")]
 public class WatchdogTests(ITestOutputHelper output)
 {
-    [Theory(Explicit = true)]
-    [InlineData("/dev/watchdog0", "Software Watchdog")]
+    [Theory]
+    [InlineData("/dev/watchdog0", "Software Watchdog", Explicit = true)]
     [InlineData("/dev/watchdog1", "i6300ESB timer")]
     public async Task A_host_whose_node_stands_still_is_reset_if_it_is_SPM(string watchdog, string identity)
     {

@@ -39,7 +39,7 @@ public class OnDiskTests
         var area = Poisoned(2 * mebibytes * MiB, sectorSize);
         await LockspaceFormat.InitialiseAsync(area, LeaseGeometry.For(sectorSize, mebibytes * MiB), "LS", _ => ioTimeout);
         AssertIs(fixture, area, 0, mebibytes * MiB);
-        Assert.All(area.Bytes[(mebibytes * MiB)..], b => Assert.Equal(0xEE, b));
+        Assert.Equal(-1, area.Bytes.AsSpan(mebibytes * MiB).IndexOfAnyExcept((byte)0xEE));
     }
 
     [Theory]

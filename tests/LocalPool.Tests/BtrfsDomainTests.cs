@@ -5,6 +5,7 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.LocalPool.Tests;
 
 /// Where a domain may be made, and who owns it.
+[Trait("suite", "local")]
 public class BtrfsDomainTests(BtrfsDisk disk)
 {
     [Fact]

@@ -3,6 +3,7 @@ using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.LocalPool.Tests;
 
+[Trait("suite", "local")]
 public class DemoTests
 {
     /// By the counters of the device that stands for the shared storage: the kernel counts, not we.

@@ -6,6 +6,7 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.LocalPool.Tests;
 
 /// The program is killed at each of its calls that change something. Whoever comes next finds what was there before, or what was asked for, and nothing else.
+[Trait("suite", "local")]
 public partial class KilledTests(BtrfsDisk disk)
 {
     /// <summary>The store works on one thread, so that the kernel's tracer counts its calls in their order.</summary>

@@ -2,6 +2,7 @@ using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.LocalPool.Tests;
 
+[Trait("suite", "local")]
 public class MetadataSpaceTests
 {
     /// btrfs gave the whole disk to data, most of which is gone again; small files fill what is left for metadata.

@@ -4,6 +4,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.LocalPool.Tests;
 
 /// One idea of a template: copied once however many ask, and left as it is by everybody.
+[Trait("suite", "local")]
 public class TemplateTests(BtrfsDisk disk)
 {
     [Fact]

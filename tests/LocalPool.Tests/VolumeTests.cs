@@ -7,6 +7,7 @@ using OvirtSpm.Volumes.Foreign;
 namespace OvirtSpm.LocalPool.Tests;
 
 /// What people do with volumes of a host's own disk, on a real file system.
+[Trait("suite", "local")]
 public class VolumeTests(BtrfsDisk disk)
 {
     [Fact]

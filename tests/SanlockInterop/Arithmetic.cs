@@ -7,17 +7,16 @@ internal static class Arithmetic
 {
     public const int T = 2;
 
-    /// <summary>What a machine busy with other tests may be late: neither side promises when it runs, only that it does not run too early.</summary>
-    public static readonly TimeSpan Allowance = TimeSpan.FromSeconds(15);
-
     public static LeaseTiming Timing { get; } = new(TimeSpan.FromSeconds(T), TimeSpan.FromSeconds(60));
 
-    /// <summary>8 T + W and what comes on top: not earlier, and within a tenth.</summary>
-    /// <param name="took">From the last renewal of the dead host, or a little more.</param>
-    public static void AssertNotEarlyAndNotLate(string what, TimeSpan took, TimeSpan onTop = default)
+    /// <summary>Not before 8 T + W and what comes on top. The T in the dead host's record decides how late.</summary>
+    /// <param name="dead">Has watched the dead host's renewals.</param>
+    public static void AssertNotEarly(string what, RenewalWatch dead, TimeSpan onTop = default)
     {
+        var took = RenewalWatch.Now - dead.LastRenewalAfter;
         var due = Timing.HostDead + onTop;
         TestContext.Current.TestOutputHelper?.WriteLine($"{what}: {took.TotalSeconds:0.00} s after the last renewal; 8 T + W{(onTop > TimeSpan.Zero ? " + 2 T" : "")} = {due.TotalSeconds:0} s");
-        Assert.InRange(took, due, (1.1 * due) + Allowance);
+        Assert.True(took >= due, $"{what} after {took}, before {due}");
+        Assert.Equal(T, dead.IoTimeoutSeconds);
     }
 }

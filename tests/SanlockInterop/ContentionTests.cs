@@ -5,6 +5,7 @@ using OvirtSpm.Leases.Resource;
 namespace OvirtSpm.SanlockInterop;
 
 /// <summary>Two daemons and two hosts of ours want one resource, again and again.</summary>
+[Trait("suite", "sanlock")]
 public class ContentionTests
 {
     private const int RoundsOfEach = 12;

@@ -3,6 +3,7 @@ using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.SanlockInterop;
 
+[Trait("suite", "sanlock")]
 public class OurHostIdIsRefusedToThemTests
 {
     private const int InUse = -262;

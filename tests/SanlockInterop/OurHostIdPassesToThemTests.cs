@@ -2,6 +2,7 @@ using OvirtSpm.Interop;
 
 namespace OvirtSpm.SanlockInterop;
 
+[Trait("suite", "sanlock")]
 public class OurHostIdPassesToThemTests
 {
     [Fact]
@@ -17,7 +18,7 @@ public class OurHostIdPassesToThemTests
         await watch.SawOneAsync();
         await ours.KillAsync();
         Assert.Equal(0, await daemon.JoinAsync(storage.Lockspace(1), Arithmetic.T));
-        Arithmetic.AssertNotEarlyAndNotLate("our dead host id is the daemon's", RenewalWatch.Now - watch.LastRenewalAfter, Arithmetic.Timing.JoinFree);
+        Arithmetic.AssertNotEarly("our dead host id is the daemon's", watch, Arithmetic.Timing.JoinFree);
         await Until.HoldsAsync("the next generation is seen live", TimeSpan.FromSeconds(60), async () => await observer.SeesAsync(storage, 1, "gen 2", "LIVE"));
     }
 }

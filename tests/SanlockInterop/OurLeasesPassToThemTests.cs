@@ -3,6 +3,7 @@ using OvirtSpm.Interop;
 
 namespace OvirtSpm.SanlockInterop;
 
+[Trait("suite", "sanlock")]
 public class OurLeasesPassToThemTests
 {
     private const int OwnerLives = -243;
@@ -40,7 +41,7 @@ public class OurLeasesPassToThemTests
         }
 
         Assert.Equal(0, result);
-        Arithmetic.AssertNotEarlyAndNotLate($"{storage.Kind}: what we owned is theirs", RenewalWatch.Now - watch.LastRenewalAfter);
+        Arithmetic.AssertNotEarly($"{storage.Kind}: what we owned is theirs", watch);
         await watch.DisposeAsync();
         await using var host = new OurHost(storage, 3, "another of ours", Arithmetic.Timing);
         var view = await host.Sdm.PeekAsync();

@@ -38,6 +38,9 @@ internal sealed class RenewalWatch : IAsyncDisposable
         }
     }
 
+    /// <summary>As the last renewal recorded it.</summary>
+    public int IoTimeoutSeconds { get; private set; }
+
     /// <summary>Waits until it has seen one land.</summary>
     public Task SawOneAsync() => Until.HoldsAsync($"host id {hostId} renews", TimeSpan.FromSeconds(60), () => Task.FromResult(Volatile.Read(ref renewals) > 1));
 
@@ -63,7 +66,7 @@ internal sealed class RenewalWatch : IAsyncDisposable
             {
                 lock (eyes)
                 {
-                    (seen, earliest) = (record.Timestamp, previousLook);
+                    (seen, earliest, IoTimeoutSeconds) = (record.Timestamp, previousLook, record.IoTimeoutSeconds);
                     renewals++;
                 }
             }

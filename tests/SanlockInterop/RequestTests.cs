@@ -5,6 +5,7 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.SanlockInterop;
 
+[Trait("suite", "sanlock")]
 public class RequestTests
 {
     private const uint Graceful = 2;

@@ -4,6 +4,7 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.SanlockInterop;
 
+[Trait("suite", "sanlock")]
 public class SharedLeaseTests
 {
     private const int OwnerLives = -243;

@@ -4,6 +4,7 @@ using OvirtSpm.Leases.HostId;
 namespace OvirtSpm.SanlockInterop;
 
 /// <summary>A host id in use is refused to the other kind; one that its holder left behind passes on after 8 T + W and the 2 T of every join.</summary>
+[Trait("suite", "sanlock")]
 public class TheirHostIdPassesToUsTests
 {
     [Fact]
@@ -34,7 +35,7 @@ public class TheirHostIdPassesToUsTests
         }
 
         Assert.Equal(new JoinOutcome.Joined(2), outcome);
-        Arithmetic.AssertNotEarlyAndNotLate("a dead daemon's host id is ours", RenewalWatch.Now - watch.LastRenewalAfter, Arithmetic.Timing.JoinFree);
+        Arithmetic.AssertNotEarly("a dead daemon's host id is ours", watch, Arithmetic.Timing.JoinFree);
         await rival.LeaveAsync();
         await witness.LeaveAsync();
     }

@@ -4,6 +4,7 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.SanlockInterop;
 
+[Trait("suite", "sanlock")]
 public class TheirLeasesPassToUsTests
 {
     private static readonly AcquireOptions UntilItsOwnerIsDead = new(WaitForDeadOwner: true);
@@ -68,7 +69,7 @@ public class TheirLeasesPassToUsTests
                     }
 
                     Assert.Equal(new AcquireOutcome.Acquired(2), outcome);
-                    Arithmetic.AssertNotEarlyAndNotLate($"{storage.Kind}: {what} is ours", RenewalWatch.Now - watch.LastRenewalAfter);
+                    Arithmetic.AssertNotEarly($"{storage.Kind}: {what} is ours", watch);
                 }
             }
             catch (Exception failure)

@@ -5,6 +5,7 @@ using OvirtSpm.Leases;
 namespace OvirtSpm.SanlockInterop;
 
 /// <summary>sanlock tells its arithmetic when it begins to wait for a host id.</summary>
+[Trait("suite", "sanlock")]
 public class TimingTests
 {
     /// 3.8.5 has 60 s of watchdog built in, so other values of W cannot be asked of it; they are a sum with the same 8 T.

@@ -7,40 +7,43 @@ namespace OvirtSpm.Simulation;
 /// <remarks>The seeds are the same every time. SPM_SEED and SPM_SEEDS choose the first one of the whole nodes' and how many.</remarks>
 public class SeedTests(ITestOutputHelper output)
 {
-    private const ulong FirstSeed = 1;
-    private const int WholeNodes = 2000;
-
-    /// <summary>Two quiet cores need less; a machine that is busy with other things does fewer.</summary>
-    private static readonly TimeSpan Budget = TimeSpan.FromSeconds(80);
-
-    /// <summary>Of the rarest faults one seed in twenty has one: with fewer seeds than this some would hardly have been tried.</summary>
-    private const int Fewest = 100;
-
     [Fact]
-    [Trait("part", "seeds")]
-    public void Whole_nodes_keep_every_promise_under_random_faults()
-    {
-        var asked = (int)Number("SPM_SEEDS", 0);
-        var campaign = new Campaign(Number("SPM_SEED", FirstSeed), asked > 0 ? asked : WholeNodes, budget: asked > 0 ? null : Budget);
-        campaign.Run(threads: 2);
-        output.WriteLine($"{campaign.Done} seeds: {string.Join(", ", campaign.SeedsWith.Select(with => $"{with.Key} {with.Value}"))}");
-        Assert.True(campaign.Failure is null, $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1 --trace: {campaign.Failure?.Verdict}");
-        Assert.True(asked > 0 || campaign.Done >= Fewest, $"only {campaign.Done} seeds within {Budget.TotalSeconds:0} s: what makes a seed so slow?");
-    }
+    public void Whole_nodes_keep_every_promise_under_random_faults() => RunSeeds(Number("SPM_SEED", 1), (int)Number("SPM_SEEDS", 100));
 
-    /// What each of them found is in its line. The worlds have grown since: the short scenarios beside them show the bugs themselves.
+    /// The mix of timeouts repeats after 512 seeds, with the other watchdog timeout.
+    [Fact]
+    [Trait("suite", "sim")]
+    public void Five_hundred_more_seeds_keep_every_promise() => RunSeeds(101, 500);
+
+    [Fact(Explicit = true)]
+    [Trait("suite", "sim")]
+    public void The_rest_of_two_thousand_seeds_keep_every_promise() => RunSeeds(601, 1400);
+
+    /// What each of them found is in its line. The test named above it shows that bug without randomness.
     [Theory]
+    // `PoolStuckTests.A_header_that_cannot_be_read_while_the_lease_is_confirmed_ends_the_term_and_not_the_node`
     [InlineData(48ul, "a header that could not be read ended a commit while the lease was still being confirmed, and the node with it")]
+    // `HangingVoteTests.A_vote_is_not_written_again_while_its_first_write_can_still_land`
     [InlineData(96ul, "a vote was written again while the first write of it, given up under an older deadline, was still on its way")]
+    // `PoolStuckTests.A_node_that_is_killed_in_the_middle_of_an_activation_does_not_serve_beside_another_host_afterwards`
     [InlineData(352ul, "a node killed in the middle of an activation served the volume when it came back, beside the host whose map could not be read")]
+    // `ActivationMapsTests.An_entry_whose_last_write_failed_is_cleared_later_and_what_is_held_stays`
     [InlineData(2347ul, "an entry of the activation map whose clearing failed stayed for as long as its node ran, and with it the leftover of a creation")]
+    // `PoolStuckTests.What_a_former_life_left_active_is_not_deactivated_before_its_writes_have_returned`
     [InlineData(724ul, "a node deactivated what its former life had left active while writes of that life were in the kernel")]
+    // `PoolStuckTests.A_node_that_is_stopped_while_it_waits_for_its_former_life_ends_in_order`
     [InlineData(828ul, "a node that was stopped while it waited for the writes of its former life threw")]
+    // `JournalRingTests.Takeovers_that_hang_one_after_the_other_do_not_meet`
     [InlineData(300032ul, "two takeovers that had read the same journal, the first one hanging, began their logs in the same segment")]
+    // `UnsettledMetadataTests.Adopting_in_the_middle_of_serving_again_clears_nothing_that_is_served_afterwards`
     [InlineData(309672ul, "a node that served its volumes again went on with it while its host id was adopted anew, and served one whose entry that had cleared")]
+    // `UnsettledMetadataTests.A_restarted_node_serves_its_volumes_once_the_metadata_are_settled`
     [InlineData(304676ul, "a node that was restarted during a takeover served a volume by a text that one late header named and nobody had committed")]
+    // `VolumeActivatorTests.A_volume_that_grew_until_its_former_host_ended_is_served_with_all_that_it_has`
     [InlineData(4577ul, "a volume that grew while another host activated it was served there without what it had grown by, and its guest read zeros")]
+    // `ActivationMapsTests.What_a_former_life_left_is_cleared_later_when_it_cannot_be_at_the_start`
     [InlineData(3004465ul, "a map that could not be cleared when its host came back was never looked at again, and a creation stayed open with it")]
+    // `VolumeActivatorTests.A_deactivation_that_the_storage_cut_short_is_ended_by_the_node`
     [InlineData(1001109ul, "a deactivation whose last write arrived and failed held a slot for a volume that was deleted meanwhile, and no volume was created any more")]
     public void A_seed_that_once_found_a_bug_still_holds(ulong seed, string what)
     {
@@ -90,6 +93,16 @@ public class SeedTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{late} late writes in 100 seeds");
+    }
+
+    private void RunSeeds(ulong first, int count)
+    {
+        var campaign = new Campaign(first, count);
+        campaign.Run(threads: 2);
+        output.WriteLine($"{campaign.Done} seeds: {string.Join(", ", campaign.SeedsWith.Select(with => $"{with.Key} {with.Value}"))}");
+        Assert.True(
+            campaign.Failure is null, $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1 --trace: {campaign.Failure?.Verdict}");
+        Assert.Equal(count, campaign.Done);
     }
 
     private static ulong Number(string variable, ulong otherwise) =>

@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using ArchUnitNET.Loader;
 using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Tests.Surface;
 
 namespace OvirtSpm.SpmNode.Tests;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using OvirtSpm.SpmNode.Tests.Surface;
 
 namespace OvirtSpm.SpmNode.Tests;
 
@@ -36,6 +35,17 @@ public partial class SafetyRulesTests
         Assert.NotEmpty(NamedTest().Matches(page));
         Assert.NotEmpty(NamedMutant().Matches(page));
         Assert.True(missing.Count == 0, $"{Page} names tests that are not there:\n{string.Join('\n', missing)}");
+    }
+
+    /// The simulated world changes, and a seed may then miss the bug that it once found.
+    [Fact]
+    public void Every_kept_seed_names_a_test_that_shows_its_bug_without_randomness()
+    {
+        var tests = Sources("tests").Select(File.ReadAllText).ToList();
+        var seeds = File.ReadAllText(Clone.At("tests/Simulation/SeedTests.cs"));
+        Assert.Equal(seeds.Split("[InlineData(").Length - 1, NamedTest().Count(seeds));
+        Assert.All(NamedTest().Matches(seeds), named =>
+            Assert.Contains(tests, text => text.Contains($"class {named.Groups[1]}") && text.Contains($" {named.Groups[2]}(")));
     }
 
     [Theory]

@@ -244,7 +244,7 @@ public abstract class NbdProtocolTests : IAsyncDisposable
     [Fact]
     public async Task A_read_behind_any_number_of_held_writes_is_answered_soon()
     {
-        var export = Serve();
+        var export = Serve(holdLimit: TimeSpan.FromDays(1));
         using var client = new NbdClient(SocketPath);
         await client.EnterAsync(structured: false);
         var begun = Stopwatch.StartNew();
@@ -264,7 +264,7 @@ public abstract class NbdProtocolTests : IAsyncDisposable
         Assert.Equal([.. Enumerable.Range(0, 200).Select(i => ((ulong)i, 28u)), (1000ul, 0u)], errors.Select(reply => (reply.Key, reply.Value)));
         await sending;
         Assert.Equal(0, export.HeldWrites);
-        Assert.InRange(begun.Elapsed, TimeSpan.FromSeconds(1.9), TimeSpan.FromSeconds(15));
+        Assert.True(begun.Elapsed >= TimeSpan.FromSeconds(1.9), $"the writes failed after {begun.Elapsed}");
 
         async Task SendAsync()
         {
@@ -508,15 +508,18 @@ public abstract class NbdProtocolTests : IAsyncDisposable
 
     protected abstract Stream StreamOf(Socket socket);
 
-    VolumeExport Serve(int sectorSize = 512, bool readOnly = false, NbdServerOptions? options = null)
+    VolumeExport Serve(int sectorSize = 512, bool readOnly = false, NbdServerOptions? options = null, TimeSpan? holdLimit = null)
     {
-        var export = Export(sectorSize, readOnly);
+        var export = Export(sectorSize, readOnly, holdLimit);
         servers.Add(NbdServer.Start(SocketPath, export, (options ?? new()) with { StreamOf = StreamOf }));
         return export;
     }
 
-    VolumeExport Export(int sectorSize, bool readOnly) =>
-        new(new("disk", 512 * KiB) { ReadOnly = readOnly }, Table(128, 1), sectorSize, spm, TimeProvider.System);
+    VolumeExport Export(int sectorSize, bool readOnly, TimeSpan? holdLimit = null)
+    {
+        var options = new VolumeExportOptions("disk", 512 * KiB) { ReadOnly = readOnly };
+        return new(options with { HoldLimit = holdLimit ?? options.HoldLimit }, Table(128, 1), sectorSize, spm, TimeProvider.System);
+    }
 
     SegmentTable Table(int kib, ulong seqno) => new([new(device, 64 * KiB, kib * KiB)], 1, seqno);
 

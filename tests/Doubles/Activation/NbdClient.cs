@@ -80,7 +80,7 @@ internal sealed class NbdClient : IDisposable
     public async Task<byte[]> TakeAsync(int length)
     {
         var data = new byte[length];
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var patience = new CancellationTokenSource(Hang.Limit);
         await stream.ReadExactlyAsync(data, patience.Token);
         return data;
     }

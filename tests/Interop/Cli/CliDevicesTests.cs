@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Qemu;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>A domain over several devices, as stock lvm2 sees it: oVirt's way, one of them with two used metadata areas, the others with ignored ones.</summary>
+[Trait("suite", "cli")]
 public sealed class CliDevicesTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using System.Globalization;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>Space goes back to what the LUN lies in: the file's blocks, through a loop device and without one.</summary>
+[Trait("suite", "cli")]
 public sealed class CliDiscardTests
 {
     const string Uuid = "bbbbbbbb-0000-4000-8000-00000000000d";

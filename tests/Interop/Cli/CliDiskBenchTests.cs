@@ -8,6 +8,7 @@ using OvirtSpm.SpmNode.Processes;
 namespace OvirtSpm.Interop.Cli;
 
 /// <remarks>Explicit: they take the whole disk from the tests beside them.</remarks>
+[Trait("suite", "cli")]
 public sealed class CliDiskBenchTests
 {
     [Fact(Explicit = true)]
@@ -25,6 +26,7 @@ public sealed class CliDiskBenchTests
     static async Task<T> BenchAsync<T>(params string[] options)
     {
         DemoTools.Need("fio", "qemu-nbd");
-        return JsonSerializer.Deserialize<T>(await HostTool.RunAsync("ovirt-spm", NodeCluster.Program, ["bench", "disk", "--json", .. options]), WireJson.Options)!;
+        return JsonSerializer.Deserialize<T>(await HostTool.RunAsync("ovirt-spm", CliSpm.Program, ["bench", "disk", "--json",
+            .. options]), WireJson.Options)!;
     }
 }

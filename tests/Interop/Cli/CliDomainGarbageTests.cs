@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Demo;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>Garbage as oVirt and stock lvm2 leave it, collected by the program.</summary>
+[Trait("suite", "cli")]
 public sealed class CliDomainGarbageTests
 {
     const string Begun = "bbbbbbbb-0000-4000-8000-000000000009";

@@ -1,5 +1,6 @@
 namespace OvirtSpm.Interop.Cli;
 
+[Trait("suite", "cli")]
 public sealed class CliExtendBenchTests
 {
     /// A thousand commits of 4 MB each: what the writer keeps of them is what it needs for the next one. Twenty seconds and more for stock lvm2's part.

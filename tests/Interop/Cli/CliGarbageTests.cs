@@ -4,6 +4,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>One place of a LUN is damaged at a time; every verb either works around it or says which place and why.</summary>
+[Trait("suite", "cli")]
 public sealed class CliGarbageTests
 {
     /// <param name="Survivable">Redundancy carries it: reading verbs succeed.</param>
@@ -65,7 +66,7 @@ public sealed class CliGarbageTests
         else
         {
             create.Refused(" ");
-            Assert.True(create.Took < TimeSpan.FromSeconds(45), create.ToString());
+            Assert.False(create.Waited, create.ToString());
             var list = (await CliSpm.RunAsync("volume", "list", "--lun", lun.Path, "--json")).IsCivil();
             // Refused, the volumes that were there are there, and no new one; unless nothing could be read from the start.
             Assert.True(list.ExitCode == 0 ? list.Json.GetArrayLength() == 2 : !one.Place.Survivable, list.ToString());
@@ -80,7 +81,7 @@ public sealed class CliGarbageTests
     static async Task<CliResult> ReadAsync(CliLun lun, Case one, params string[] verb)
     {
         var result = (await CliSpm.RunAsync([.. verb, "--lun", lun.Path])).IsCivil();
-        Assert.True(result.Took < TimeSpan.FromSeconds(20), result.ToString());
+        Assert.False(result.Waited, result.ToString());
         if (one.Place.Survivable)
         {
             result.Succeeded();

@@ -45,13 +45,13 @@ static class CliHold
     {
         using var process = CliSpm.Start(["lease", "hold", "--lun", lun.Path, "--name", "x", .. options, "--", .. command]);
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(90));
+        await process.WaitForExitAsync().WaitAsync(Hang.Limit);
         return (process.ExitCode, await output, await error);
     }
 
     public static async Task GoneAsync(int pid)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var limit = new CancellationTokenSource(Hang.Limit);
         while (ProcessIdentity.Of(pid) is not null)
         {
             await Task.Delay(10, limit.Token);

@@ -1,6 +1,7 @@
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>A host in a folder, with a disk of its own and a pool's LUN, as stock lvm2 sees it.</summary>
+[Trait("suite", "cli")]
 public sealed class CliHostSetupTests
 {
     [Theory]

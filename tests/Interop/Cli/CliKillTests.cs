@@ -4,6 +4,7 @@ using OvirtSpm.Leases.OnDisk;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>SIGKILL at any moment of a writing verb: nothing is broken, nobody is locked out.</summary>
+[Trait("suite", "cli")]
 public sealed class CliKillTests
 {
     [Theory]
@@ -78,13 +79,15 @@ public sealed class CliKillTests
             if (LeaderRecord.TryParse(LeaderKind.HostId, sector, out var lease) == RecordError.None
                 && lease!.Timestamp != 0)
             {
+                // It decides how long the next command waits.
+                Assert.Equal(1, (int)lease.IoTimeoutSeconds);
                 (lease with { Resource = LeaseName.Of($"offline-{host}.0123456789abcdef") }).Format(sector);
                 lun.Write(layout.HostId(host), sector);
             }
         }
         var taken = (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "1G", "--format", "raw", "--no-zero", "--wait", "--json")).Succeeded();
         Assert.Equal("ready", taken.Json.GetProperty("state").GetString());
-        Assert.True(taken.Took < TimeSpan.FromSeconds(40), taken.ToString());
+        Assert.True(taken.Took >= TimeSpan.FromSeconds(8), $"before the dead command's lease could expire: {taken}");
         var left = (await CliSpm.RunAsync("volume", "list", "--lun", lun.Path, "--json")).Succeeded().Json.EnumerateArray().Where(v => v.GetProperty("state").GetString() != "ready").ToList();
         Assert.All(left, volume => Assert.Equal("initializing", volume.GetProperty("state").GetString()));
     }

@@ -2,6 +2,7 @@ using System.Text.Json;
 
 namespace OvirtSpm.Interop.Cli;
 
+[Trait("suite", "sanlock")]
 public sealed class CliLeaseBenchTests
 {
     [Fact]

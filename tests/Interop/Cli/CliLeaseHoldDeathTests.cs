@@ -4,6 +4,7 @@ using static OvirtSpm.Interop.Cli.CliHold;
 namespace OvirtSpm.Interop.Cli;
 
 /// What becomes of a command when <c>spm lease hold</c> itself dies or stands still.
+[Trait("suite", "cli")]
 public sealed class CliLeaseHoldDeathTests
 {
     [Fact]

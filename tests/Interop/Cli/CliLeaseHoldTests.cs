@@ -5,6 +5,7 @@ using static OvirtSpm.Interop.Cli.CliHold;
 namespace OvirtSpm.Interop.Cli;
 
 /// <c>spm lease hold</c> with real processes: T = 1 s, so a lease lives 8 s after its last renewal.
+[Trait("suite", "cli")]
 public sealed class CliLeaseHoldTests
 {
     [Fact]
@@ -39,7 +40,7 @@ public sealed class CliLeaseHoldTests
         var sector = lun.Read(layout.HostId(240), 512);
         Assert.Equal(RecordError.None, LeaderRecord.TryParse(LeaderKind.HostId, sector, out var record));
         (record! with { Resource = LeaseName.Of("somebody else") }).Format(sector);
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var limit = new CancellationTokenSource(Hang.Limit);
         while (!hold.HasExited)
         {
             // Again and again: between its read and its write a renewal covers ours and sees nothing.

@@ -3,6 +3,7 @@ using System.Text;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary><c>spm metadata check|dump|restore</c> beside vgck, pvck, vgcfgbackup and vgcfgrestore.</summary>
+[Trait("suite", "cli")]
 public sealed class CliMetadataTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using OvirtSpm.Leases.OnDisk;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>Volumes that move from one LUN to another; lvm2 judges the groups, qemu-img the disks.</summary>
+[Trait("suite", "cli")]
 public sealed class CliMoveTests
 {
     [Fact]

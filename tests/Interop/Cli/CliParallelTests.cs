@@ -1,5 +1,6 @@
 namespace OvirtSpm.Interop.Cli;
 
+[Trait("suite", "cli")]
 public sealed class CliParallelTests
 {
     [Fact]

@@ -7,6 +7,9 @@ sealed record CliResult(string Command, int ExitCode, string Output, string Erro
 {
     public JsonElement Json => JsonDocument.Parse(Output).RootElement;
 
+    /// <summary>A command announces each wait for another host or command.</summary>
+    public bool Waited => Error.Contains("spm: waiting", StringComparison.Ordinal);
+
     /// <summary>Done: exit code 0.</summary>
     public CliResult Succeeded() => Exits(0);
 

@@ -2,6 +2,7 @@ using OvirtSpm.Interop.Demo;
 
 namespace OvirtSpm.Interop.Cli;
 
+[Trait("suite", "sanlock")]
 public sealed class CliSanlockTests
 {
     [Fact]

@@ -2,6 +2,7 @@ using OvirtSpm.Interop.Demo;
 
 namespace OvirtSpm.Interop.Cli;
 
+[Trait("suite", "cli")]
 public sealed class CliSectorTests
 {
     [Fact]

@@ -2,34 +2,41 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Interop.Cli;
 
-/// <summary>The built program, run as a user runs it.</summary>
+/// <summary>The program, called with the arguments that a user types.</summary>
 static class CliSpm
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
-
     /// <summary>The copy beside these tests, which is compiled ahead.</summary>
     public static string Program { get; } = Path.Combine(AppContext.BaseDirectory, "spm");
 
-    public static Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Patience, arguments);
+    public static Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Hang.Limit, arguments);
 
-    /// <exception cref="TimeoutException">It hangs; it was killed.</exception>
+    /// <summary>In this process where the command allows it.</summary>
+    /// <exception cref="TimeoutException">It hangs; it was stopped.</exception>
     public static async Task<CliResult> RunAsync(TimeSpan patience, string[] arguments)
     {
-        var watch = Stopwatch.StartNew();
-        using var process = Start(arguments);
-        var error = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEndAsync();
+        var (command, watch) = ("spm " + string.Join(' ', arguments), Stopwatch.StartNew());
         using var limit = new CancellationTokenSource(patience);
         try
         {
-            await process.WaitForExitAsync(limit.Token);
+            var (code, output, error) = await (CliInProcess.CanRun(arguments)
+                ? CliInProcess.RunAsync(arguments, limit.Token)
+                : RunProcessAsync(arguments, limit.Token));
+            limit.Token.ThrowIfCancellationRequested();
+            return new CliResult(command, code, output, error, watch.Elapsed);
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
-            process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"spm {string.Join(' ', arguments)} did not end within {patience.TotalSeconds:0} s: {await error}{await output}");
+            throw new TimeoutException($"{command} did not end within {patience.TotalSeconds:0} s");
         }
-        return new CliResult("spm " + string.Join(' ', arguments), process.ExitCode, await output, await error, watch.Elapsed);
+    }
+
+    static async Task<(int ExitCode, string Output, string Error)> RunProcessAsync(string[] arguments, CancellationToken stop)
+    {
+        using var process = Start(arguments);
+        using var killing = stop.Register(() => process.Kill(entireProcessTree: true));
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(stop), process.StandardError.ReadToEndAsync(stop));
+        await process.WaitForExitAsync(CancellationToken.None);
+        return (process.ExitCode, await output, await error);
     }
 
     /// <summary>Runs it and ends it with SIGKILL, a time after the LUN shows what is waited for; not if it ends by itself before.</summary>

@@ -2,6 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Interop.Cli;
 
+[Trait("suite", "cli")]
 public sealed class CliStrangerTests
 {
     [Fact]

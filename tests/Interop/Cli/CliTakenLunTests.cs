@@ -4,6 +4,7 @@ using System.Text;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>A LUN that carries something, or is none: refused with what was found, and not a byte of it changed.</summary>
+[Trait("suite", "cli")]
 public sealed class CliTakenLunTests
 {
     const long LunBytes = 12 * CliLun.Gib;

@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>Groups and devices of a host that get no domain of thin volumes: refused with the reason, and nothing is changed.</summary>
+[Trait("suite", "cli")]
 public sealed class CliThinRefusalTests : IDisposable
 {
     readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("spm-thin-");

@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Demo;
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>The life of volumes through the offline verbs.</summary>
+[Trait("suite", "cli")]
 public sealed class CliVolumeTests
 {
     const string Uuid = "bbbbbbbb-0000-4000-8000-000000000001";

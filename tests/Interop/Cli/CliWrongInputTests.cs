@@ -1,6 +1,7 @@
 namespace OvirtSpm.Interop.Cli;
 
 /// <summary>What is typed wrong is told before a host id is taken: not a byte of the LUN changes.</summary>
+[Trait("suite", "cli")]
 public sealed class CliWrongInputTests
 {
     sealed record Mistake(string[] Arguments, int Code, params string[] Said)

@@ -6,6 +6,7 @@ using OvirtSpm.SpmNode.Processes;
 namespace OvirtSpm.Interop.Demo;
 
 /// <summary>The whole demo as a user starts it: real node processes, real QEMUs, real tools.</summary>
+[Trait("suite", "product")]
 public sealed class DemoInterop : IDisposable
 {
     static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);

@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Processes;
 namespace OvirtSpm.Interop.Demo;
 
 /// <summary>The demo's own tools against the real ones: QEMU, qemu-img, qemu-nbd, lvm2, the kernel's loop devices.</summary>
+[Trait("suite", "product")]
 public sealed class DemoPartsInterop
 {
     [Fact]
@@ -44,7 +45,7 @@ public sealed class DemoPartsInterop
         Assert.False(foreign.Ok);
         Assert.Contains("offset ", foreign.What, StringComparison.Ordinal);
         Assert.False((await ContentCheck.RunAsync(children, run, "guest3", blockDevice, pattern, Written + 16, default)).Ok);
-        await server.EndAsync(TimeSpan.FromSeconds(10));
+        await server.EndAsync(Hang.Limit);
         await using (var damage = new FileStream(image, FileMode.Open, FileAccess.Write))
         {
             damage.Position = 48; // refcount table offset
@@ -72,7 +73,7 @@ public sealed class DemoPartsInterop
         {
             path = loop.Path;
             Assert.Contains(file, await File.ReadAllTextAsync(BackingFile(path)), StringComparison.Ordinal);
-            var seen = await children.RunAsync("head", ["-c", "12", path], TimeSpan.FromSeconds(10), default);
+            var seen = await children.RunAsync("head", ["-c", "12", path], Hang.Limit, default);
             Assert.Equal("first sector", seen.Output);
         }
         Assert.False(File.Exists(BackingFile(path)) && (await File.ReadAllTextAsync(BackingFile(path))).Contains(file, StringComparison.Ordinal));

@@ -5,6 +5,7 @@ using OvirtSpm.Monitor.Guests;
 namespace OvirtSpm.Interop.Guest;
 
 /// <summary>A real guest on a real QEMU runs out of space, is paused, and goes on: it never learns of it.</summary>
+[Trait("suite", "guests")]
 public sealed class GuestPauseTests : IDisposable
 {
     private const long MiB = 1 << 20;
@@ -70,7 +71,7 @@ public sealed class GuestPauseTests : IDisposable
         (disk.HoldsWrites, disk.Refusal) = (true, "the pool is full");
         await using var qemu = await StartGuestAsync(disk);
         await using var run = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 4 * MiB);
-        await disk.FirstHeld.WaitAsync(TimeSpan.FromSeconds(30));
+        await disk.FirstHeld.WaitAsync(Hang.Limit);
         var stopping = qemu.ExecuteAsync("stop");
         while ((await qemu.Control.Events.ReadAsync()).Name != "STOP")
         {
@@ -133,7 +134,7 @@ public sealed class GuestPauseTests : IDisposable
         await using var run = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 4 * MiB, new PausePolicy(ResumeBehavior.Kill, TimeSpan.FromSeconds(3)));
         await FailsAsync(disk, run);
         await run.UntilAsync(state => state.Detail.Contains("killed by its policy"), "killed");
-        await qemu.ExitedAsync().WaitAsync(TimeSpan.FromSeconds(30));
+        await qemu.ExitedAsync().WaitAsync(Hang.Limit);
     }
 
     /// In the midst of the guest's writes.
@@ -179,7 +180,7 @@ public sealed class GuestPauseTests : IDisposable
         Check();
         try
         {
-            await done.Task.WaitAsync(TimeSpan.FromSeconds(120));
+            await done.Task.WaitAsync(Hang.Limit);
         }
         catch (TimeoutException)
         {

@@ -8,6 +8,7 @@ using OvirtSpm.Lab.Boot;
 namespace OvirtSpm.Interop.Guest;
 
 /// <summary>A guest with a kernel of its own, started by a shell with exactly what <c>spm volume activate</c> prints.</summary>
+[Trait("suite", "guests")]
 public sealed partial class LinuxGuestTests
 {
     [Fact(Explicit = true)]
@@ -17,7 +18,7 @@ public sealed partial class LinuxGuestTests
         Assert.SkipWhen(LabKernel.Directory is null, "no kernel for a guest (Debian packages linux-image-amd64 and busybox-static, which ./spm unpacks; SPM_LAB names where they are)");
         await using var cluster = await NodeCluster.CreateAsync(extent: "4M");
         var node = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([node]);
         await SpmAsync("create", "--size", "256M", "--alias", "disk");
         var printed = await SpmAsync("activate", "disk");
         AssertSame(printed, XElement.Parse(await SpmAsync("activate", "disk", "--print", "libvirt")));

@@ -4,6 +4,7 @@ using OvirtSpm.Monitor.Guests;
 namespace OvirtSpm.Interop.Guest;
 
 /// <summary>Another program (virsh blockpull) lets a watched QEMU write a layer's content into the one above.</summary>
+[Trait("suite", "guests")]
 public sealed class StreamJobTests : IDisposable
 {
     private const long MiB = 1 << 20;

@@ -6,6 +6,7 @@ using OvirtSpm.Volumes.Foreign;
 namespace OvirtSpm.Interop.Images;
 
 /// A copy or a download that broke off. QEMU reads what is missing as zeros, so it is no help: it only tells here what would have been lost.
+[Trait("suite", "formats")]
 public sealed class CutOffTests
 {
     static readonly long[] cuts = [1, 100, 511, 512, 1000, 4096, 8191, 40_000, 65_536, 70_000, 200_000, 1_000_000];

@@ -4,6 +4,7 @@ using OvirtSpm.Volumes.Qcow2;
 namespace OvirtSpm.Interop.Images;
 
 /// <summary>Every kind of qcow2 image that QEMU makes, empty and written, read by both.</summary>
+[Trait("suite", "formats")]
 public sealed class ImageKindTests
 {
     static readonly string[] Writes = ["write 0 64k", "write 20M 3M", "write -z 10M 1M", "write 66977792 4k", "write -P 7 30M 5k"];

@@ -5,6 +5,7 @@ using OvirtSpm.Volumes.Qcow2;
 namespace OvirtSpm.Interop.Images;
 
 /// <summary>Headers with a wrong field: whatever QEMU does not open, we refuse, and what it opens, we read.</summary>
+[Trait("suite", "formats")]
 public sealed class ImageMalformedTests
 {
     static readonly (int At, int Width, ulong Value)[] Damages =

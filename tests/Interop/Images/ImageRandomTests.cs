@@ -1,6 +1,7 @@
 namespace OvirtSpm.Interop.Images;
 
 /// <summary>Images with a random life, from a seed: both readers agree after every step.</summary>
+[Trait("suite", "formats")]
 public sealed class ImageRandomTests
 {
     [Theory]

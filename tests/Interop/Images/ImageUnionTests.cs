@@ -4,6 +4,7 @@ using OvirtSpm.Volumes.Qcow2;
 namespace OvirtSpm.Interop.Images;
 
 /// <summary>What a merge is said to need against what QEMU's own commit takes.</summary>
+[Trait("suite", "formats")]
 public sealed class ImageUnionTests
 {
     const long Mib = 1 << 20;

@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Cli;
 namespace OvirtSpm.Interop.Images;
 
 /// <summary><c>spm image</c> and <c>spm bench image</c>, as a person and a program use them.</summary>
+[Trait("suite", "formats")]
 public sealed class ImageVerbTests
 {
     [Fact]

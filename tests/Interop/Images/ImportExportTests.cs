@@ -6,6 +6,7 @@ using OvirtSpm.SpmNode.Processes;
 namespace OvirtSpm.Interop.Images;
 
 /// <summary>Disks into a LUN and out of it; QEMU says whether they are the same.</summary>
+[Trait("suite", "formats")]
 public sealed class ImportExportTests
 {
     const string Lost = "bbbbbbbb-0000-0000-0000-00000000dead";

@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Qemu;
 namespace OvirtSpm.Interop.Images;
 
 /// What a running guest writes is in its QEMU before it is in the file: a copy of the file would miss it.
+[Trait("suite", "formats")]
 public sealed class ImportInUseTests
 {
     const int Mib = 1 << 20;

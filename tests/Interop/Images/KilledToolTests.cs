@@ -5,11 +5,12 @@ using OvirtSpm.SpmNode.Processes;
 namespace OvirtSpm.Interop.Images;
 
 /// <summary>What a program leaves that is killed while QEMU's tools work for it.</summary>
+[Trait("suite", "formats")]
 public sealed class KilledToolTests
 {
     const int SigStop = 19;
 
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    static readonly TimeSpan Patience = Hang.Limit;
 
     [Fact]
     public async Task Of_a_killed_export_no_tool_is_left_and_no_file_after_the_next_one()

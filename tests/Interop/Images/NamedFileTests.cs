@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Qemu;
 namespace OvirtSpm.Interop.Images;
 
 /// A guest that took over its QEMU writes a header that names a file of the host. Whoever then exported the disk got that file.
+[Trait("suite", "formats")]
 public sealed class NamedFileTests
 {
     [Fact]

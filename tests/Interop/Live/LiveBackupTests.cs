@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.Interop.Live;
 
+[Trait("suite", "guests")]
 public sealed class LiveBackupTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Live;
 
 /// <summary>kill -9 in the middle of work on a guest that writes and verifies all the time.</summary>
+[Trait("suite", "guests")]
 public sealed class LiveCrashTests
 {
     /// <summary>Each leaves the chain that the next one needs. Snapshots are those that the disk has in the end, the newest first.</summary>
@@ -56,7 +57,8 @@ public sealed class LiveCrashTests
             pool.BeginAsync(new GuestWork.Merge("a")));
 
         pool.Nodes[1] = pool.Nodes[0];
-        await NodeCluster.WaitAsync(LivePool.Patience, "the host counts as dead", async () => (await pool.Host.Client.HostsAsync()).Any(host => host.State == "dead"));
+        await NodeCluster.WaitAsync("the host counts as dead", async () =>
+            (await pool.Host.Client.HostsAsync()).Any(host => host.State == "dead"));
         await pool.Host.Client.ConfirmDeadAsync($"{dead.HostId}", new ConfirmDeadRequest($"host{dead.HostId}"));
         Directory.Delete(pool.Cluster.StateOf(dead.HostId), recursive: true);
         await pool.Guest.StartAsync(pool.Host);
@@ -81,7 +83,7 @@ public sealed class LiveCrashTests
                 await pool.Guest.FillAsync();
             }
             var victim = random.GetItems<string>(["QEMU", "QEMU", "QEMU", "node", "SPM", "nobody", "nobody", "nobody"], 1)[0];
-            var spm = victim == "SPM" ? Array.IndexOf(pool.Nodes, await NodeCluster.LeaderAsync(pool.Nodes, LivePool.Patience)) : 1;
+            var spm = victim == "SPM" ? Array.IndexOf(pool.Nodes, await NodeCluster.LeaderAsync(pool.Nodes)) : 1;
             TestContext.Current.TestOutputHelper?.WriteLine($"{round}: {victim} is killed in {work}");
             var task = await pool.BeginAsync(work);
             if (work is GuestWork.Backup)

@@ -7,6 +7,7 @@ using OvirtSpm.SpmNode.Demo;
 
 namespace OvirtSpm.Interop.Live;
 
+[Trait("suite", "guests")]
 public sealed class LiveDatabaseTests
 {
     [Fact(Explicit = true)]
@@ -34,7 +35,7 @@ public sealed class LiveDatabaseTests
             await pool.RunAsync(new GuestWork.Snapshot($"s{round}", "off") { Guest = "vm" });
             taken.Add(($"s{round}", before, Committed() + 1));
         }
-        await guest.EndAsync(LivePool.Patience);
+        await guest.EndAsync(Hang.Limit);
 
         foreach (var (name, before, after) in taken)
         {

@@ -5,6 +5,7 @@ using OvirtSpm.Interop.Nbd;
 namespace OvirtSpm.Interop.Live;
 
 /// <summary>Needs a libvirt for tests, named by LIBVIRT_DEFAULT_URI, whose QEMU runs as this user.</summary>
+[Trait("suite", "guests")]
 public sealed class LiveLibvirtTests
 {
     [Theory(Explicit = true)]

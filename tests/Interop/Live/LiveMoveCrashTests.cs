@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Live;
 
 /// <summary>kill -9 at either end of a migration or a move.</summary>
+[Trait("suite", "guests")]
 public sealed class LiveMoveCrashTests
 {
     const int Rounds = 16;
@@ -142,7 +143,7 @@ public sealed class LiveMoveCrashTests
         await MigrationIsAsync(guest, "completed", livesAgo: 1);
         pool.Host.Freeze();
         target.Thaw();
-        await NodeCluster.WaitAsync(LivePool.Patience, "the new QEMU writes", async () => (await target.Client.StatusAsync()).Active is [{ HeldWrites: > 0 }]);
+        await NodeCluster.WaitAsync("the new QEMU writes", async () => (await target.Client.StatusAsync()).Active is [{ HeldWrites: > 0 }]);
         // Time to do the wrong thing: to ask for the disks.
         await Task.Delay(500);
         guest.Process.Kill();
@@ -185,12 +186,14 @@ public sealed class LiveMoveCrashTests
         await pool.Guest.AskAsync("migrate-set-capabilities", new { Capabilities = new[] { new { Capability = "pause-before-switchover", State = true } } });
         await BeginMigrationAsync(pool);
         await MigrationIsAsync(pool.Guest, "pre-switchover", livesAgo: 1);
-        await NodeCluster.WaitAsync(LivePool.Patience, "the new node follows it", async () => await pool.Nodes[0].Client.GuestTasksAsync() is [{ Progress: > 0 }]);
+        await NodeCluster.WaitAsync("the new node follows it", async () =>
+            await pool.Nodes[0].Client.GuestTasksAsync() is [{ Progress: > 0 }]);
     }
 
     static async Task SendRestAsync(LiveMachine guest) => await guest.AskAsync("migrate-continue", new { State = "pre-switchover" }, livesAgo: 1);
 
-    static Task MigrationIsAsync(LiveMachine guest, string status, int livesAgo) => NodeCluster.WaitAsync(LivePool.Patience, $"the migration is {status}", async () =>
+    static Task MigrationIsAsync(LiveMachine guest, string status, int livesAgo) =>
+        NodeCluster.WaitAsync($"the migration is {status}", async () =>
         (await guest.AskAsync("query-migrate", livesAgo: livesAgo)).TryGetProperty("status", out var said) && said.GetString() == status);
 
     static async Task BeginMigrationAsync(LivePool pool)
@@ -200,7 +203,8 @@ public sealed class LiveMoveCrashTests
         await target.BeginAsync(new GuestWork.Migrate(LivePool.FreeAddress()) { Guest = "coming" });
     }
 
-    static Task CalmAsync(params TestNode[] nodes) => Task.WhenAll(nodes.Select(node => NodeCluster.WaitAsync(LivePool.Patience, "no task and no mark is left", async () =>
+    static Task CalmAsync(params TestNode[] nodes) =>
+        Task.WhenAll(nodes.Select(node => NodeCluster.WaitAsync("no task and no mark is left", async () =>
     {
         // Refused until the node has read the notes of its former life.
         await node.Client.AskPeerAsync(new PeerStep.Conclude("none", Moved: false));

@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Live;
 
 /// <summary>Guests that go to another host, and disks that go to another pool.</summary>
+[Trait("suite", "guests")]
 public sealed class LiveMoveTests
 {
     [Theory]

@@ -12,7 +12,7 @@ namespace OvirtSpm.Interop.Live;
 /// <summary>Nodes, and one guest on the last of them. With two, the first is the SPM.</summary>
 sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan Patience = Hang.Limit;
 
     public NodeCluster Cluster => cluster;
 
@@ -28,7 +28,7 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
         DemoTools.Need("qemu-system-x86_64");
         var cluster = await (kind == "file" ? NodeCluster.InDirectoryAsync() : NodeCluster.CreateAsync(extent: "4M"));
         var nodes = await cluster.StartAsync([.. Enumerable.Range(1, hosts)]);
-        var leader = await NodeCluster.LeaderAsync(nodes, Patience);
+        var leader = await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);
         foreach (var disk in disks)
         {
@@ -37,7 +37,7 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
         return new LivePool(cluster, [.. nodes.OrderBy(node => node != leader)], new LiveMachine(cluster, disks));
     }
 
-    public static Task WaitAsync(string what, Func<bool> holds) => NodeCluster.WaitAsync(Patience, what, () => Task.FromResult(holds()));
+    public static Task WaitAsync(string what, Func<bool> holds) => NodeCluster.WaitAsync(what, () => Task.FromResult(holds()));
 
     /// <summary>For a migration.</summary>
     public static string FreeAddress()
@@ -67,7 +67,7 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
 
     public async Task<TaskReply> UntilAsync(TaskReply task, Func<TaskReply, bool>? holds = null)
     {
-        await NodeCluster.WaitAsync(Patience, $"task {task.Task} ({task.Kind}) comes on", async () =>
+        await NodeCluster.WaitAsync($"task {task.Task} ({task.Kind}) comes on", async () =>
             (task = await Host.Client.TaskAsync(task.Task, TimeSpan.FromMilliseconds(100))).HasEnded || (holds?.Invoke(task) ?? false) ? true : throw Refusal.Conflict($"{task}"));
         return task;
     }
@@ -90,11 +90,11 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
     public async Task RestartAsync(int index)
     {
         nodes[index] = await nodes[index].RestartAsync();
-        await NodeCluster.LeaderAsync(nodes, Patience);
+        await NodeCluster.LeaderAsync(nodes);
     }
 
     /// <summary>No task runs, no volume is marked or half merged, and every volume belongs to a disk of the guest.</summary>
-    public Task SettledAsync() => NodeCluster.WaitAsync(Patience, "everything has settled", async () =>
+    public Task SettledAsync() => NodeCluster.WaitAsync("everything has settled", async () =>
     {
         var snapshots = (await Task.WhenAll(guest.Disks.Select(SnapshotsAsync))).SelectMany(some => some).ToList();
         var volumes = await Host.Client.AskAsync(new ListVolumesRequest());
@@ -149,10 +149,6 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
 
     public ValueTask DisposeAsync()
     {
-        foreach (var log in Directory.GetFiles(cluster.Run.Data, "*.log"))
-        {
-            TestContext.Current.TestOutputHelper?.WriteLine($"--- {Path.GetFileName(log)}\n{string.Join('\n', File.ReadLines(log).Where(line => !line.Contains("audit")).TakeLast(15))}");
-        }
         guest.Dispose();
         return cluster.DisposeAsync();
     }

@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Cli;
 namespace OvirtSpm.Interop.Live;
 
 /// <summary>Snapshots, merges and resizes below a guest that writes and verifies all the time.</summary>
+[Trait("suite", "guests")]
 public sealed class LiveSnapshotTests
 {
     [Theory]

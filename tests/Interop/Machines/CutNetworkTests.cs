@@ -5,6 +5,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Machines;
 
 /// <summary>Three machines whose storage goes on while the network of one of them is cut.</summary>
+[Trait("suite", "cluster")]
 public sealed class CutNetworkTests : IAsyncLifetime
 {
     readonly CliLun lun = CliLun.Of(40 * CliLun.Gib);
@@ -21,7 +22,7 @@ public sealed class CutNetworkTests : IAsyncLifetime
         (await machines[0].TypeAsync($"spm domain create --lun {lun.Path} --io-timeout 1 --watchdog-timeout 0")).Succeeded();
         await Task.WhenAll(machines.Take(3).Select((machine, i) =>
             machine.StartNodeAsync($"spm node --lun {lun.Path} --host-id {i + 1} --listen {AddressOf(i)}:7400")));
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "every host reaches the two others", async () =>
+        await NodeCluster.WaitAsync("every host reaches the two others", async () =>
         {
             foreach (var i in new[] { 0, 1, 2 })
             {
@@ -54,9 +55,10 @@ public sealed class CutNetworkTests : IAsyncLifetime
         (await machines[asking].TypeAsync($"spm volume activate db --url http://{AddressOf(asking)}:7400")).Succeeded();
 
         await machines[spm].PlugAsync(false);
-        var took = await NodeCluster.WaitAsync(TimeSpan.FromSeconds(25), "another host leads", async () => await LeaderAsync(asking) is var now && now >= 0 && now != spm);
+        var took = await NodeCluster.WaitAsync("another host leads", async () =>
+            await LeaderAsync(asking) is var now && now >= 0 && now != spm);
         NodeCluster.Report($"the SPM's cable is pulled until another host leads: {took.TotalSeconds:0.0} s");
-        Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(15));
+        Assert.Contains("no longer SPM: this host reaches 0 of 2 other hosts", machines[spm].Log, StringComparison.Ordinal);
 
         var answers = (await machines[asking].TypeAsync(ExtendEachHalfSecond(AddressOf(asking), seconds: 78))).Succeeded().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var done = answers.Count(line => line.Contains(" 200 ", StringComparison.Ordinal));
@@ -67,7 +69,7 @@ public sealed class CutNetworkTests : IAsyncLifetime
         Assert.Contains("live, not reached", (await machines[asking].TypeAsync($"spm host list --url http://{AddressOf(asking)}:7400")).Succeeded().Output, StringComparison.Ordinal);
 
         await machines[spm].PlugAsync(true);
-        var healed = await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "the host whose cable was pulled reaches the others", async () =>
+        var healed = await NodeCluster.WaitAsync("the host whose cable was pulled reaches the others", async () =>
             (await AskAsync(spm, "metrics")).Contains("\nspm_peers_reached 2\n", StringComparison.Ordinal));
         NodeCluster.Report($"the cable is back until all reach each other: {healed.TotalSeconds:0.0} s");
         Assert.Equal(next, await LeaderAsync(spm));
@@ -88,7 +90,7 @@ public sealed class CutNetworkTests : IAsyncLifetime
     /// <summary>Prints the first line of each answer. Asks again for what was not done.</summary>
     static string ExtendEachHalfSecond(string address, int seconds) => string.Create(CultureInfo.InvariantCulture, $$"""
         size=1
-        while ((SECONDS < {{seconds}})); do
+        for ((asked = 0; SECONDS < {{seconds}} || asked < 30; asked++)); do
             body='{"sizeBytes":'$((size * 128 << 20))'}'
             exec 3<>/dev/tcp/{{address}}/7400
             printf 'POST /v1/volumes/db/extend HTTP/1.1\r\nHost: 192.0.2.1\r\nContent-Type: application/json\r\nContent-Length: %s\r\nConnection: close\r\n\r\n%s' ${#body} "$body" >&3

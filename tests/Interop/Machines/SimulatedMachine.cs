@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Machines;
@@ -110,7 +111,7 @@ sealed class SimulatedMachine : IAsyncDisposable
     }
 
     public Task SaysAsync(string words) => NodeCluster.WaitAsync(
-        TimeSpan.FromSeconds(60), $"'{words}' in the log of {Name}", () => Task.FromResult(Log.Contains(words, StringComparison.Ordinal)));
+        $"'{words}' in the log of {Name}", () => Task.FromResult(Log.Contains(words, StringComparison.Ordinal)));
 
     public async ValueTask DisposeAsync()
     {
@@ -134,7 +135,7 @@ sealed class SimulatedMachine : IAsyncDisposable
     static Process Start(string program, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment["PATH"] = $"{Path.GetDirectoryName(NodeCluster.Program)}:{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin";
+        start.Environment["PATH"] = $"{Path.GetDirectoryName(CliSpm.Program)}:{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin";
         start.Environment.Remove("SPM_URL");
         // A proxy that is for the outside world, and is not there: whatever went through it would fail.
         start.Environment["http_proxy"] = "http://127.0.0.1:9";

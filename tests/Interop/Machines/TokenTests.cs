@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Machines;
 
 /// <summary>Two machines with a pool each: what programs of other makers, and the other pool, get with a token and without.</summary>
+[Trait("suite", "product")]
 public sealed class TokenTests : IAsyncLifetime
 {
     const string One = "192.0.2.1", Two = "192.0.2.2";
@@ -43,7 +44,7 @@ public sealed class TokenTests : IAsyncLifetime
         Assert.Equal(("401", "401", "200"), (await AskAsync("http", "/metrics", token), await AskAsync("http", "/metrics"), await AskAsync("http", "/healthz")));
 
         (await hostb.TypeAsync("spm access remove prometheus")).Succeeded();
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(20), "the token is worth nothing any more", async () => await AskAsync("https", "/metrics", token) == "401");
+        await NodeCluster.WaitAsync("the token is worth nothing any more", async () => await AskAsync("https", "/metrics", token) == "401");
     }
 
     [Fact]
@@ -67,7 +68,7 @@ public sealed class TokenTests : IAsyncLifetime
         // As people know such addresses.
         await machine.StartNodeAsync($"spm node --lun {lun.Path} --host-id 1 --listen 0.0.0.0:7400 --advertise https://{address}:7400");
         await machine.SaysAsync("SPM with epoch");
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(20), "the pool has its authority", async () => (await machine.TypeAsync("spm access ca")).ExitCode == 0);
+        await NodeCluster.WaitAsync("the pool has its authority", async () => (await machine.TypeAsync("spm access ca")).ExitCode == 0);
     }
 
     /// <returns>The status.</returns>

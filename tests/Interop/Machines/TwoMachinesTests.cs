@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Cli;
 namespace OvirtSpm.Interop.Machines;
 
 /// <summary>What README.md says, typed on two machines.</summary>
+[Trait("suite", "product")]
 public sealed partial class TwoMachinesTests : IAsyncLifetime
 {
     const string One = "192.0.2.1", Two = "192.0.2.2", Local = "--url http://127.0.0.1:7400";

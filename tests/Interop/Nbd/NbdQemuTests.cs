@@ -7,6 +7,7 @@ using static OvirtSpm.Interop.Nbd.NbdTool;
 namespace OvirtSpm.Interop.Nbd;
 
 /// <summary>Our server against QEMU's own client.</summary>
+[Trait("suite", "guests")]
 public class NbdQemuTests(ITestOutputHelper output)
 {
     const int MiB = NbdVolume.MiB;
@@ -97,7 +98,7 @@ public class NbdQemuTests(ITestOutputHelper output)
         Assert.Equal(5 * MiB, await volume.FirstAsked.WaitAsync(TimeSpan.FromMinutes(1)));
         volume.GrowTo(2);
         Assert.Contains("wrote 2097152/2097152", await EndAsync(writer));
-        Assert.All(volume.Stored(3 * MiB, 2 * MiB), value => Assert.Equal(0x77, value));
+        Assert.Equal(-1, volume.Stored(3 * MiB, 2 * MiB).AsSpan().IndexOfAnyExcept((byte)0x77));
     }
 
     [Fact]
@@ -110,20 +111,24 @@ public class NbdQemuTests(ITestOutputHelper output)
         await IoAsync(volume.Raw(), "write -P 1 4M 64k", "read -P 1 4M 64k");
     }
 
-    /// QEMU sends no 17th request before one of the 16 is answered, and each of them waits for up to 20 s.
+    /// QEMU sends no 17th request before one of the 16 is answered, and here none of them would ever reach its hold limit.
     [Fact]
     public async Task A_read_beside_any_number_of_held_writes_is_answered_soon()
     {
         Needs("qemu-io");
-        await using var volume = new NbdVolume(lunMiB: 64, extents: 1, maximumBytes: 16 * MiB);
+        await using var volume = new NbdVolume(lunMiB: 64, extents: 1, maximumBytes: 16 * MiB, holdLimit: TimeSpan.FromDays(1));
         var reader = Start("qemu-io", [.. Io(volume.Raw(), [.. Enumerable.Range(0, 40).Select(i => $"aio_write {4096 + 64 * i}k 64k"), "read 0 64k"])]);
         await HeldAsync(volume);
-        var held = Stopwatch.StartNew();
-        while (!(await reader.StandardOutput.ReadLineAsync())!.StartsWith("read 65536/65536", StringComparison.Ordinal))
+        using var hang = new CancellationTokenSource(Hang.Limit);
+        string? line;
+        do
         {
+            line = await reader.StandardOutput.ReadLineAsync(hang.Token);
         }
+        while (line?.StartsWith("read ", StringComparison.Ordinal) == false);
 
-        Assert.True(held.Elapsed < TimeSpan.FromSeconds(10), $"The read was answered after {held.Elapsed.TotalSeconds:0.0} s.");
+        Assert.StartsWith("read 65536/65536", line);
+        volume.GrowTo(2);
         await EndAsync(reader);
     }
 
@@ -171,7 +176,7 @@ public class NbdQemuTests(ITestOutputHelper output)
 
         await writer.StandardInput.WriteLineAsync("aio_flush\nflush");
         writer.StandardInput.Close();
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var patience = new CancellationTokenSource(Hang.Limit);
         await writer.WaitForExitAsync(patience.Token);
         var text = await said;
         Assert.True(writer.ExitCode == 0, text);
@@ -205,7 +210,7 @@ public class NbdQemuTests(ITestOutputHelper output)
         var watch = Stopwatch.StartNew();
         while (volume.Export.HeldWrites == 0)
         {
-            Assert.True(watch.Elapsed < TimeSpan.FromSeconds(20), "No write was held within 20 s.");
+            Assert.True(watch.Elapsed < Hang.Limit, "No write was held.");
             await Task.Delay(5);
         }
     }

@@ -5,7 +5,7 @@ namespace OvirtSpm.Interop.Nbd;
 /// <summary>QEMU's clients. Without them the tests are skipped by the missing program's name.</summary>
 internal static class NbdTool
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    static readonly TimeSpan Patience = Hang.Limit;
 
     public static void Needs(params string[] names)
     {

@@ -29,7 +29,7 @@ sealed class ChainDisk : IAsyncDisposable
             "--nbd-server", $"addr.type=unix,addr.path={socket}",
             "--export", $"type=nbd,id=disk,node-name={active.Disk.Node},name=disk,writable={(active.ReadOnly ? "off" : "on")}",
         ]);
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "QEMU opens the chain", () =>
+        await NodeCluster.WaitAsync("QEMU opens the chain", () =>
         {
             Assert.False(daemon.HasExited, File.ReadAllText(cluster.Run.Log("chain")));
             return Task.FromResult(File.Exists(socket));
@@ -44,5 +44,5 @@ sealed class ChainDisk : IAsyncDisposable
         Assert.DoesNotContain("failed", output, StringComparison.Ordinal);
     }
 
-    public async ValueTask DisposeAsync() => Assert.True(await daemon.EndAsync(TimeSpan.FromSeconds(20)), "qemu-storage-daemon did not end");
+    public async ValueTask DisposeAsync() => Assert.True(await daemon.EndAsync(Hang.Limit), "qemu-storage-daemon did not end");
 }

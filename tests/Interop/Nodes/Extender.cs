@@ -19,8 +19,8 @@ sealed class Extender : IAsyncDisposable
 
     public TimeSpan Longest { get; private set; }
 
-    public Task AcknowledgedAsync(int count, TimeSpan? patience = null) => NodeCluster.WaitAsync(
-        patience ?? TimeSpan.FromSeconds(20), $"{count} extends acknowledged, {Acknowledged.Count} are", () =>
+    public Task AcknowledgedAsync(int count) => NodeCluster.WaitAsync(
+        $"{count} extends acknowledged, {Acknowledged.Count} are", () =>
             Task.FromResult(acknowledged.Count >= count || running.IsFaulted));
 
     public async Task StopAsync()

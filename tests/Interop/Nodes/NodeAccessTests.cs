@@ -8,6 +8,7 @@ using OvirtSpm.SpmNode.Demo;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Users of a node's own host, as the kernel knows them.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeAccessTests
 {
     /// As libvirt runs QEMU: not as root, and in a group of its own.
@@ -20,14 +21,14 @@ public sealed class NodeAccessTests
         // The run's own directory is nobody else's; /run/spm is not in such a one.
         File.SetUnixFileMode(cluster.Run.Path, File.GetUnixFileMode(cluster.Run.Path) | UnixFileMode.OtherExecute);
         var node = await cluster.StartAsync(1, "--guest-group", "65534");
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync([node]);
         var active = await node.Client.ActivateAsync($"{await NodeCluster.CreateVolumeAsync(node)}", readOnly: false);
         Assert.Equal(0, (await WriteAsync(group: 65534)).ExitCode);
         Assert.Contains("Permission denied", (await WriteAsync(group: 65533)).Words, StringComparison.Ordinal);
 
         Task<ToolOutcome> WriteAsync(int group) => cluster.Children.RunAsync(
             "setpriv", ["--reuid", "65533", "--regid", $"{group}", "--clear-groups", "qemu-io", "-f", "raw", "-c", "write 1M 4k", $"nbd+unix:///{active.Volume}?socket={active.Socket}"],
-            TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+            Hang.Limit, TestContext.Current.CancellationToken);
     }
 
     /// Whoever reads a backup of the LUN, or the logs, must not get in with what is there.
@@ -36,13 +37,14 @@ public sealed class NodeAccessTests
     {
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync(nodes);
         // Of both hosts, before and after a change, with a token that was used, refused and taken back.
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(20), "both hosts have the authority's key", () => Task.FromResult(new[] { 1, 2 }.All(id => Keys(id).Length == 2)));
+        await NodeCluster.WaitAsync("both hosts have the authority's key", () =>
+            Task.FromResult(new[] { 1, 2 }.All(id => Keys(id).Length == 2)));
         var keys = new[] { 1, 2 }.SelectMany(Keys).ToList();
         await nodes[0].Client.RekeyAsync();
         var renewed = await nodes[1].Client.RenewAuthorityAsync();
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "both hosts show the new authority", async () =>
+        await NodeCluster.WaitAsync("both hosts show the new authority", async () =>
             (await Task.WhenAll(nodes.Select(node => node.Client.AskAsync(new AuthorityRequest())))).All(told => told == renewed));
         keys.AddRange(new[] { 1, 2 }.SelectMany(Keys));
         var token = (await cluster.SpmAsync("access", "add", "Ann", "--role", "viewer", "--url", nodes[0].Url)).Output.Trim();
@@ -89,7 +91,7 @@ public sealed class NodeAccessTests
                     "--reuid", "65534", "--regid", "65534", "--clear-groups", "bash", "-c",
                     $"exec 3<>/dev/tcp/{address.Host}/{address.Port}; printf 'GET {path} HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3; read -r _ status _ <&3; echo $status",
                 ],
-                TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+                Hang.Limit, TestContext.Current.CancellationToken);
             return answer.Output.Trim();
         }));
     }

@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nbd;
 
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A real QEMU that is started with exactly what <c>spm volume activate</c> prints.</summary>
+[Trait("suite", "guests")]
 public sealed partial class NodeActivateTests
 {
     const long Mib = 1L << 20;
@@ -17,14 +19,14 @@ public sealed partial class NodeActivateTests
         DemoTools.Need("qemu-system-x86_64", "qemu-img");
         await using var cluster = await NodeCluster.CreateAsync();
         var node = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync([node]);
         await SpmAsync("create", "--size", "1G", "--alias", "thin");
         await SpmAsync("create", "--size", "256M", "--format", "raw", "--alias", "thick");
 
         var pasted = await SpmAsync("activate", "thin");
         var sizes = await GuestAsync(pasted, "write -P 1 0 512");
         Assert.Equal([1024 * Mib], sizes);
-        sizes = await GuestAsync($"$({NodeCluster.Program} volume activate thick --url {node.Url})", "write -P 1 0 512");
+        sizes = await GuestAsync($"$({CliSpm.Program} volume activate thick --url {node.Url})", "write -P 1 0 512");
         Assert.Equal([256 * Mib], sizes);
         await CheckAsync("thin");
 

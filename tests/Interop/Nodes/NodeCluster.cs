@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json;
 using OvirtSpm.Contracts;
-using OvirtSpm.Interop.Demo;
+using OvirtSpm.Interop.Cli;
+using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Demo;
 using OvirtSpm.SpmNode.Processes;
 
@@ -10,13 +11,8 @@ namespace OvirtSpm.Interop.Nodes;
 /// <summary>One sparse LUN (T = 1 s, W = 0) and the node processes of one test; everything dies with it, by pid.</summary>
 sealed class NodeCluster : IAsyncDisposable
 {
+    /// <summary>For reports: the simulation checks it, on a clock that no busy machine slows down.</summary>
     public static readonly TimeSpan FailoverBound = TimeSpan.FromSeconds(12.5);
-
-    /// <summary>
-    /// A hand-over takes 200 ms on a quiet machine, and seconds on a busy one. What must not happen is that the next SPM waits for the old one
-    /// to be proven dead: 6 T − 0.5 s at best.
-    /// </summary>
-    public static readonly TimeSpan HandOverBound = TimeSpan.FromSeconds(5.5);
 
     readonly RunDirectory run = RunDirectory.Create(keep: null, neededBytes: 2L << 30);
     readonly List<TestNode> nodes = [];
@@ -38,13 +34,10 @@ sealed class NodeCluster : IAsyncDisposable
 
     public bool KillTimer { get; private init; }
 
-    public static string Program => Path.Combine(AppContext.BaseDirectory, "spm");
-
     /// <param name="killTimer">False: the kernel does not kill an SPM at its deadline, so that a test sees it wake.</param>
     /// <param name="device">The LUN is a block device, so that the kernel can hold writes back (<see cref="Faults.WriteHold"/>).</param>
     public static async Task<NodeCluster> CreateAsync(long lunBytes = 24L << 30, string extent = "128M", bool killTimer = true, bool device = false)
     {
-        DemoTools.Need("qemu-img", "setpriv");
         var cluster = new NodeCluster { KillTimer = killTimer };
         try
         {
@@ -71,7 +64,6 @@ sealed class NodeCluster : IAsyncDisposable
     /// <param name="parent">What it lies in; a folder of the run unless given.</param>
     public static async Task<NodeCluster> InDirectoryAsync(string? parent = null)
     {
-        DemoTools.Need("qemu-img", "setpriv");
         var cluster = new NodeCluster { KillTimer = true };
         try
         {
@@ -93,8 +85,11 @@ sealed class NodeCluster : IAsyncDisposable
         Domain = JsonDocument.Parse(made.Output).RootElement.GetProperty("domain").GetString()!;
     }
 
-    public Task<ToolOutcome> SpmAsync(params IEnumerable<string> arguments) =>
-        Children.RunAsync(Program, arguments, TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+    public async Task<ToolOutcome> SpmAsync(params IEnumerable<string> arguments)
+    {
+        var ended = await CliSpm.RunAsync([.. arguments]);
+        return new ToolOutcome(ended.ExitCode, ended.Output, ended.Error);
+    }
 
     /// <summary>Over a domain that is there already.</summary>
     public static NodeCluster On(string lun, string domain) => new() { Lun = lun, Domain = domain, KillTimer = true };
@@ -104,7 +99,7 @@ sealed class NodeCluster : IAsyncDisposable
 
     public async Task<TestNode> StartAsync(int hostId, params string[] more)
     {
-        var process = await Children.StartAsync($"host{hostId}", Program, [.. Arguments(hostId), .. more]);
+        var process = await Children.StartAsync($"host{hostId}", CliSpm.Program, [.. Arguments(hostId), .. more]);
         var node = new TestNode(this, hostId, process, more);
         lock (nodes)
         {
@@ -123,10 +118,10 @@ sealed class NodeCluster : IAsyncDisposable
     public string StateOf(int hostId) => run.At($"{hostId}");
 
     /// <summary>Returns the one node that leads; all that run agree on it.</summary>
-    public static async Task<TestNode> LeaderAsync(IReadOnlyList<TestNode> among, TimeSpan patience)
+    public static async Task<TestNode> LeaderAsync(IReadOnlyList<TestNode> among)
     {
         TestNode? leader = null;
-        await WaitAsync(patience, "every node agrees on one SPM that leads", async () =>
+        await WaitAsync("every node agrees on one SPM that leads", async () =>
         {
             var said = await Task.WhenAll(among.Select(node => node.Client.StatusAsync()));
             leader = among.Zip(said).FirstOrDefault(pair => pair.Second.Role == "leading").First;
@@ -136,7 +131,7 @@ sealed class NodeCluster : IAsyncDisposable
     }
 
     /// <summary>Every node has seen every other one renew, and knows where it answers: one renewal interval after the last joined.</summary>
-    public static Task AcquaintedAsync(IReadOnlyList<TestNode> nodes) => WaitAsync(TimeSpan.FromSeconds(40), "every node knows every other", async () =>
+    public static Task AcquaintedAsync(IReadOnlyList<TestNode> nodes) => WaitAsync("every node knows every other", async () =>
     {
         foreach (var node in nodes)
         {
@@ -149,12 +144,20 @@ sealed class NodeCluster : IAsyncDisposable
         return true;
     });
 
+    /// <summary>Returns once the successor has answered the SPM within its second. Any other refusal fails the test.</summary>
+    public static Task HandOverAsync(NodeClient through, string? to = null) => WaitAsync("the successor is ready", async () =>
+    {
+        var failed = await Record.ExceptionAsync(() => through.HandOverAsync(new HandOverRequest(to, null)));
+        Assert.True(failed is null || failed.Message.Contains("is not ready: no answer within", StringComparison.Ordinal), $"{failed}");
+        return failed is null;
+    });
+
     /// <summary>Asks a running process again and again: there is no event to wait for between processes.</summary>
-    public static async Task<TimeSpan> WaitAsync(TimeSpan patience, string what, Func<Task<bool>> holds)
+    public static async Task<TimeSpan> WaitAsync(string what, Func<Task<bool>> holds)
     {
         var started = Stopwatch.StartNew();
         Exception? last = null;
-        while (started.Elapsed < patience)
+        while (started.Elapsed < Hang.Limit)
         {
             try
             {
@@ -169,7 +172,7 @@ sealed class NodeCluster : IAsyncDisposable
             }
             await Task.Delay(50);
         }
-        Assert.Fail($"not within {patience.TotalSeconds:0.#} s: {what}. {last?.Message}");
+        Assert.Fail($"not within {Hang.Limit.TotalSeconds} s: {what}. {last?.Message}");
         throw new UnreachableException();
     }
 
@@ -193,12 +196,11 @@ sealed class NodeCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (TestContext.Current.TestState?.Result == TestResult.Failed)
+        // Always: the test's result is not known yet. The runner prints the output of failed tests only.
+        foreach (var log in Directory.GetFiles(run.Data, "*.log"))
         {
-            foreach (var log in Directory.GetFiles(run.Data, "*.log"))
-            {
-                TestContext.Current.TestOutputHelper?.WriteLine($"--- {Path.GetFileName(log)}\n{LogTail.Of(log)}");
-            }
+            var lines = System.IO.File.ReadLines(log).Where(line => !line.Contains("audit", StringComparison.Ordinal)).TakeLast(25);
+            TestContext.Current.TestOutputHelper?.WriteLine($"--- {Path.GetFileName(log)}\n{string.Join('\n', lines)}");
         }
         foreach (var node in nodes)
         {

@@ -6,6 +6,7 @@ using OvirtSpm.SpmNode.Composition;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A volume over two devices: served, written by QEMU, found on both, and missed when one of them is away.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeDevicesTests
 {
     const long Mib = 1L << 20, Gib = 1L << 30;
@@ -43,7 +44,7 @@ public sealed class NodeDevicesTests
         var moved = cluster.Run.At("elsewhere");
         File.Move(second, moved);
         var without = await node.RestartAsync();
-        await NodeCluster.LeaderAsync([without], TimeSpan.FromSeconds(30));
+        await NodeCluster.LeaderAsync([without]);
         Assert.Contains((await without.Client.StatusAsync()).Warnings, warning => warning.Contains(added.PvUuid, StringComparison.Ordinal));
         var refused = await Assert.ThrowsAsync<Refusal>(() => without.Client.ActivateAsync($"{volume}", readOnly: false));
         Assert.Contains(second, refused.Message, StringComparison.Ordinal);
@@ -52,7 +53,7 @@ public sealed class NodeDevicesTests
 
         // Back where the node looks for it: served again without being asked for.
         File.Move(moved, second);
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "the volume is served again", async () => (await without.Client.StatusAsync()).Active.Count == 1);
+        await NodeCluster.WaitAsync("the volume is served again", async () => (await without.Client.StatusAsync()).Active.Count == 1);
         await IoAsync(cluster, active, "read -P 0x5a 255M 2M", "read -P 0x77 511M 1M");
     }
 
@@ -71,7 +72,7 @@ public sealed class NodeDevicesTests
         var moved = cluster.Run.At("elsewhere");
         File.Move(second, moved);
         var host = await cluster.StartAsync(2);
-        await NodeCluster.LeaderAsync([spm, host], TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync([spm, host]);
         Assert.Contains((await host.Client.StatusAsync()).Warnings, warning => warning.Contains(added.PvUuid, StringComparison.Ordinal));
         Assert.DoesNotContain((await spm.Client.StatusAsync()).Warnings, warning => warning.Contains(added.PvUuid, StringComparison.Ordinal));
 
@@ -84,7 +85,7 @@ public sealed class NodeDevicesTests
 
         File.Move(moved, second);
         // Looked for every five seconds.
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "the host sees the device", async () =>
+        await NodeCluster.WaitAsync("the host sees the device", async () =>
             !(await host.Client.StatusAsync()).Warnings.Any(warning => warning.Contains(added.PvUuid, StringComparison.Ordinal)));
         await host.Client.ActivateAsync($"{far}", readOnly: false);
     }
@@ -96,7 +97,7 @@ public sealed class NodeDevicesTests
         {
             var second = Sparse(cluster.Run.At("second"), secondBytes);
             var spm = await cluster.StartAsync(1, "--device", second);
-            await NodeCluster.LeaderAsync([spm], TimeSpan.FromSeconds(20));
+            await NodeCluster.LeaderAsync([spm]);
             return (cluster, spm, second);
         }
         catch

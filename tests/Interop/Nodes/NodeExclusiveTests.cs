@@ -3,6 +3,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A volume that is active under its own lease, and a host that is not SPM and stands still.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeExclusiveTests
 {
     [Fact]
@@ -10,7 +11,7 @@ public sealed class NodeExclusiveTests
     {
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2, 3);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var (holder, plain) = nodes.Where(node => node != leader).ToArray() is [var first, var second] ? (first, second) : throw new InvalidOperationException();
         var (exclusive, other) = (await NodeCluster.CreateVolumeAsync(leader), await NodeCluster.CreateVolumeAsync(leader));
         await holder.Client.ActivateAsync($"{exclusive}", readOnly: false, exclusive: true);
@@ -20,7 +21,8 @@ public sealed class NodeExclusiveTests
         holder.Freeze();
         plain.Freeze();
         // 8 T after its last renewal; nobody else ends it.
-        await holder.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+        await holder.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit,
+            TestContext.Current.CancellationToken);
         Assert.False(plain.Process.HasExited, "nothing of a host whose volumes are not exclusive ends at its deadline (R12)");
         plain.Thaw();
 
@@ -28,7 +30,7 @@ public sealed class NodeExclusiveTests
         await again.SaysAsync("was active exclusively");
         Assert.Empty((await again.Client.StatusAsync()).Active);
         // Cleared by its owner, so anybody may have it.
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "the leader activates it", async () =>
+        await NodeCluster.WaitAsync("the leader activates it", async () =>
             (await leader.Client.ActivateAsync($"{exclusive}", readOnly: false, exclusive: true)).Exclusive);
         var refusal = await Assert.ThrowsAsync<Refusal>(() => again.Client.ActivateAsync($"{exclusive}", readOnly: false, exclusive: true));
         Assert.Contains("active for writing on 'host", refusal.Message, StringComparison.Ordinal);

@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Nodes.Faults;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Kill -9, SIGSTOP storms, SIGTERM on real nodes at T = 1 s: one line of commits, and nothing acknowledged is lost.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeFaultTests
 {
     [Fact]

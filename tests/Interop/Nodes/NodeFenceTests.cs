@@ -5,6 +5,7 @@ using OvirtSpm.LvmMetadata.Store;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>What ends an SPM that cannot end itself, and what becomes of a write that lands late.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeFenceTests
 {
     /// <summary>8 T.</summary>
@@ -15,7 +16,7 @@ public sealed class NodeFenceTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await cluster.StartAsync(1, 2);
-        var former = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60));
+        var former = await NodeCluster.LeaderAsync(nodes);
         var other = nodes.Single(node => node != former);
         var volume = await NodeCluster.CreateVolumeAsync(former);
 
@@ -23,16 +24,16 @@ public sealed class NodeFenceTests
         var stopped = Stopwatch.StartNew();
         former.Freeze();
         // Nobody wakes it; a stopped process that ends was killed. The clock that matters is the kernel's, so a busy machine only adds.
-        await former.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Expiry + TimeSpan.FromSeconds(30));
+        await former.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
         var took = stopped.Elapsed;
         Assert.Equal(128 + 9, former.Process.ExitCode);
         Assert.True(took >= margin - TimeSpan.FromSeconds(0.1), $"killed after {took.TotalSeconds:0.00} s, {margin.TotalSeconds:0.00} s were left");
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "the other one leads", async () =>
+        await NodeCluster.WaitAsync("the other one leads", async () =>
             (await other.Client.StatusAsync()).Role == "leading");
         var granted = await other.Client.AskAsync(new ExtendVolumeRequest(200L << 20, null, null, null) { Volume = $"{volume}" });
 
         var again = await former.RestartAsync();
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "it follows", async () =>
+        await NodeCluster.WaitAsync("it follows", async () =>
             (await again.Client.StatusAsync()) is { Role: "following" } status && status.LeaderId == other.HostId);
         Assert.Equal(granted.AllocatedBytes, (await again.Client.AskAsync(new GetVolumeRequest($"{volume}"))).AllocatedBytes);
         TestContext.Current.SendDiagnosticMessage($"SIGSTOP with {margin.TotalSeconds:0.00} s left to SIGKILL by the kernel: {took.TotalSeconds:0.00} s");
@@ -43,18 +44,18 @@ public sealed class NodeFenceTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await cluster.StartAsync(1, 2);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var follower = nodes.Single(node => node != leader);
         // What its term armed must end with the term, and the next process has armed nothing.
-        await leader.EndAsync(TimeSpan.FromSeconds(60));
-        await NodeCluster.LeaderAsync([follower], TimeSpan.FromSeconds(60));
+        await leader.EndAsync();
+        await NodeCluster.LeaderAsync([follower]);
         var back = await leader.RestartAsync();
 
         back.Freeze();
         await Task.Delay(Expiry + TimeSpan.FromSeconds(2), TestContext.Current.CancellationToken);
         Assert.False(back.Process.HasExited);
         back.Thaw();
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "it follows again", async () =>
+        await NodeCluster.WaitAsync("it follows again", async () =>
             (await back.Client.StatusAsync()) is { Role: "following", LeaseMarginSeconds: > 0 });
     }
 
@@ -65,7 +66,7 @@ public sealed class NodeFenceTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var node = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([node]);
         using var pv = new LvmFilePv(cluster.Lun);
         var header = (await MetadataReader.ReadAsync([pv])).Copies[copy].AreaOffsetBytes;
         var old = new byte[512];
@@ -77,7 +78,8 @@ public sealed class NodeFenceTests
         await pv.WriteAsync(header, old);
         await pv.FlushAsync();
         // The scrub's interval is held by a unit test with a clock of its own; here it must only be seconds, whatever this machine does.
-        var took = await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "the stale write is noticed", async () => (await node.Client.StatusAsync()).StaleWrites == 1);
+        var took = await NodeCluster.WaitAsync("the stale write is noticed", async () =>
+            (await node.Client.StatusAsync()).StaleWrites == 1);
 
         TestContext.Current.SendDiagnosticMessage($"stale header to noticed and restored: {took.TotalSeconds:0.00} s");
         var read = await MetadataReader.ReadAsync([pv]);

@@ -3,6 +3,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Nodes at work in a domain that stock lvm2 keeps away from.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeGuardTests
 {
     const long Mib = 1L << 20;
@@ -13,7 +14,7 @@ public sealed class NodeGuardTests
         Cli.CliLun.SkipWithoutLoop();
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var first = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var first = await NodeCluster.LeaderAsync(nodes);
         var second = nodes.Single(node => node != first);
         var volume = await NodeCluster.CreateVolumeAsync(first, 256 * Mib, "raw", noZero: true);
         // Asked of the node that is not the SPM: it sends the request on.
@@ -22,7 +23,7 @@ public sealed class NodeGuardTests
         await first.Client.ActivateAsync($"{volume}", readOnly: false);
 
         await first.KillAsync();
-        await NodeCluster.LeaderAsync([second], NodeCluster.FailoverBound + TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync([second]);
         var late = await NodeCluster.CreateVolumeAsync(second, 256 * Mib, "raw", noZero: true);
         var gone = await NodeCluster.CreateVolumeAsync(second, 256 * Mib, "raw", noZero: true);
         await second.Client.AskAsync(new DeleteVolumeRequest($"{gone}"));
@@ -46,7 +47,7 @@ public sealed class NodeGuardTests
     static async Task<GuardReply> TurnAsync(TestNode node, bool on)
     {
         GuardReply? reply = null;
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "an SPM turned the guard", async () =>
+        await NodeCluster.WaitAsync("an SPM turned the guard", async () =>
         {
             try
             {

@@ -6,6 +6,7 @@ using OvirtSpm.SpmNode.Demo;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Real QEMUs on volumes of real nodes: restarts, moves, thresholds.</summary>
+[Trait("suite", "guests")]
 public sealed class NodeGuestTests
 {
     const long Blocks = (640L << 20) / GuestData.BlockBytes;
@@ -20,7 +21,7 @@ public sealed class NodeGuestTests
         DemoTools.Need("qemu-system-x86_64");
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var node = nodes.Single(one => one != leader);
         var volume = await NodeCluster.CreateVolumeAsync(node);
         var active = await node.Client.ActivateAsync($"{volume}", readOnly: false);
@@ -40,7 +41,7 @@ public sealed class NodeGuestTests
             }
             if (block == Blocks * 2 / 3)
             {
-                await node.EndAsync(TimeSpan.FromSeconds(15));
+                await node.EndAsync();
                 var ended = started.Elapsed;
                 node = await node.RestartAsync();
                 NodeCluster.Report($"SIGTERM to the end of a node under a writing guest: {ended.TotalSeconds:0.00} s; back after {started.Elapsed.TotalSeconds:0.00} s");
@@ -61,7 +62,7 @@ public sealed class NodeGuestTests
         DemoTools.Need("qemu-system-x86_64");
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var other = nodes.Single(one => one != leader);
         var volume = await NodeCluster.CreateVolumeAsync(leader);
         var active = await other.Client.ActivateAsync($"{volume}", readOnly: false);
@@ -99,14 +100,14 @@ public sealed class NodeGuestTests
         DemoTools.Need("qemu-system-x86_64");
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var node = nodes.Single(one => one != leader);
         var volume = await NodeCluster.CreateVolumeAsync(node);
         var active = await node.Client.ActivateAsync($"{volume}", readOnly: false);
         await using var qemu = await cluster.StartQemuAsync("guest", active);
         var watched = await cluster.SpmAsync("guest", "watch", "--url", node.Url, "--qmp", qemu.WatchSocket, "--name", "g1");
         Assert.True(watched.ExitCode == 0, watched.Errors);
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(10), "the threshold is set", async () =>
+        await NodeCluster.WaitAsync("the threshold is set", async () =>
             (await node.Client.GuestsAsync()) is [{ Disks: [{ ThresholdBytes: > 0 }] }]);
 
         var disk = await qemu.OpenDiskAsync(TestContext.Current.CancellationToken);
@@ -122,7 +123,7 @@ public sealed class NodeGuestTests
             }
             if (block % (Step / GuestData.BlockBytes) == 0)
             {
-                await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), $"there is room behind block {block}", async () =>
+                await NodeCluster.WaitAsync($"there is room behind block {block}", async () =>
                     (await node.Client.GuestsAsync())[0].Disks[0].AllocatedBytes >= (block * GuestData.BlockBytes) + (2 * Step));
             }
         });

@@ -5,6 +5,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>The role moves as planned: how long nobody serves, and that nothing is lost.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeHandOverTests
 {
     const long Step = 8L << 20;
@@ -14,7 +15,7 @@ public sealed class NodeHandOverTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await cluster.StartAsync(1, 2, 3);
-        await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);
         var volume = await NodeCluster.CreateVolumeAsync(nodes[0]);
         await using var asking = new Acknowledgements(volume, nodes);
@@ -24,11 +25,11 @@ public sealed class NodeHandOverTests
         for (var round = 0; round < 10; round++)
         {
             // Asked of any node; the next one is named in turn, so that each leads and each is new to it once.
-            var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+            var leader = await NodeCluster.LeaderAsync(nodes);
             var to = nodes[(Array.IndexOf(nodes, leader) + 1) % nodes.Length];
             var ask = nodes[round % nodes.Length].Client;
             // A host that a loaded machine keeps from saying "ready" for a second is not handed to; nothing has happened then.
-            await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), $"hand-over {round} to host {to.HostId}", async () =>
+            await NodeCluster.WaitAsync($"hand-over {round} to host {to.HostId}", async () =>
             {
                 var reply = await ask.HandOverAsync(new HandOverRequest(to.HostId.ToString(), null));
                 told.Add(reply.Milliseconds);
@@ -41,7 +42,8 @@ public sealed class NodeHandOverTests
         var gaps = asking.Gaps();
         Assert.True(gaps.Count >= 10, $"{gaps.Count} changes of epoch");
         NodeCluster.Report($"hand-over, last answer of the old SPM to the first of the new one, ms: p50 {gaps[5]:0} max {gaps[^1]:0}; as the old SPM saw it: p50 {told.Order().ElementAt(5):0} max {told.Max():0}; {asking.Refused} requests refused and asked again");
-        Assert.InRange(gaps[^1], 0, NodeCluster.HandOverBound.TotalMilliseconds);
+        // No successor waited for a lease to expire.
+        Assert.All(await nodes[0].TakeoversAsync(10), why => Assert.Contains("gave the role back", why, StringComparison.Ordinal));
         var seen = await nodes[0].Client.AskAsync(new GetVolumeRequest($"{volume}"));
         Assert.True(seen.AllocatedBytes >= asking.LargestBytes, $"{seen.AllocatedBytes} < {asking.LargestBytes}");
     }
@@ -64,7 +66,7 @@ public sealed class NodeHandOverTests
         public async Task MoreAsync(int count)
         {
             var wanted = answers.Count + count;
-            await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), $"{wanted} answers", () => Task.FromResult(answers.Count >= wanted || running.IsFaulted));
+            await NodeCluster.WaitAsync($"{wanted} answers", () => Task.FromResult(answers.Count >= wanted || running.IsFaulted));
             Assert.False(running.IsFaulted, $"{running.Exception}");
         }
 

@@ -6,16 +6,15 @@ using OvirtSpm.SpmNode.Composition;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Who should be SPM, who should not, and who is dead, as a person says it.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeHostVerbTests
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     [Fact]
     public async Task Maintenance_preference_and_a_request_record_move_the_role_and_bad_input_is_refused()
     {
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var first = await NodeCluster.LeaderAsync(nodes, Patience);
+        var first = await NodeCluster.LeaderAsync(nodes);
         var second = nodes.Single(node => node != first);
         await NodeCluster.AcquaintedAsync(nodes);
 
@@ -26,7 +25,7 @@ public sealed class NodeHostVerbTests
         await RefusedAsync(cluster, "stays SPM", "host", "handover", "--url", first.Url);
 
         // It survives a restart, and a pool whose SPM dies waits rather than use it.
-        await first.EndAsync(Patience);
+        await first.EndAsync();
         first = await first.RestartAsync();
         nodes = [first, second];
         await NodeCluster.AcquaintedAsync(nodes);
@@ -58,7 +57,7 @@ public sealed class NodeHostVerbTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await cluster.StartAsync(1, 2);
-        var spm = await NodeCluster.LeaderAsync(nodes, Patience);
+        var spm = await NodeCluster.LeaderAsync(nodes);
         var other = nodes.Single(node => node != spm);
         await NodeCluster.AcquaintedAsync(nodes);
         var volume = await NodeCluster.CreateVolumeAsync(spm);
@@ -73,7 +72,7 @@ public sealed class NodeHostVerbTests
         await RefusedAsync(cluster, $"is called 'host{other.HostId}', not 'wrong'", Confirm($"{other.HostId}", "wrong"));
         await Assert.ThrowsAsync<Refusal>(() => spm.Client.AskAsync(new DeleteVolumeRequest($"{volume}")));
 
-        await NodeCluster.WaitAsync(Patience, "its silence proves it dead", async () =>
+        await NodeCluster.WaitAsync("its silence proves it dead", async () =>
             (await spm.Client.HostsAsync()).Single(host => host.HostId == other.HostId).State == "dead");
         var said = await MustAsync(cluster, Confirm($"host{other.HostId}", $"host{other.HostId}"));
         Assert.Contains("1 volume is free again", said, StringComparison.Ordinal);
@@ -96,7 +95,8 @@ public sealed class NodeHostVerbTests
         await domain.Leases.WriteAsync(domain.SpmLeaseOffset + lun.SectorSize, request);
     }
 
-    static Task LeadsAsync(TestNode node, TestNode[] among) => NodeCluster.WaitAsync(Patience, $"host{node.HostId} leads, and everybody knows", async () =>
+    static Task LeadsAsync(TestNode node, TestNode[] among) =>
+        NodeCluster.WaitAsync($"host{node.HostId} leads, and everybody knows", async () =>
         (await Task.WhenAll(among.Select(one => one.Client.StatusAsync()))).All(status => status.LeaderId == node.HostId)
         && (await node.Client.StatusAsync()).Role == "leading");
 

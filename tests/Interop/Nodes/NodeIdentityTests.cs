@@ -1,8 +1,10 @@
 using System.Text.Json;
+using OvirtSpm.Interop.Cli;
 
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Two nodes that would look like one are refused, and the first one does not notice.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeIdentityTests
 {
     [Fact]
@@ -10,7 +12,7 @@ public sealed class NodeIdentityTests
     {
         await using var cluster = await NodeCluster.CreateAsync();
         var node = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(20));
+        await NodeCluster.LeaderAsync([node]);
         var generation = (await node.Client.StatusAsync()).Generation;
         string Elsewhere(string name) => cluster.Run.At(name);
 
@@ -40,11 +42,11 @@ public sealed class NodeIdentityTests
     public async Task Two_nodes_of_one_name_that_start_together_do_not_both_stay()
     {
         await using var cluster = await NodeCluster.CreateAsync();
-        var first = await cluster.Children.StartAsync("one", NodeCluster.Program, cluster.Arguments(1, name: "same"));
-        var second = await cluster.Children.StartAsync("two", NodeCluster.Program, cluster.Arguments(2, name: "same"));
+        var first = await cluster.Children.StartAsync("one", CliSpm.Program, cluster.Arguments(1, name: "same"));
+        var second = await cluster.Children.StartAsync("two", CliSpm.Program, cluster.Arguments(2, name: "same"));
         var one = first.WaitForExitAsync(TestContext.Current.CancellationToken);
         var two = second.WaitForExitAsync(TestContext.Current.CancellationToken);
-        var ended = await Task.WhenAny(one, two).WaitAsync(TimeSpan.FromSeconds(30));
+        var ended = await Task.WhenAny(one, two).WaitAsync(Hang.Limit);
         var log = File.ReadAllText(cluster.Run.Log(ended == one ? "one" : "two"));
         Assert.Contains("the name 'same' is used by host id", log, StringComparison.Ordinal);
         Assert.Equal(1, (ended == one ? first : second).ExitCode);
@@ -56,17 +58,16 @@ public sealed class NodeIdentityTests
     {
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);
 
-        var third = await cluster.Children.StartAsync("host3", NodeCluster.Program, cluster.Arguments(3));
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "host 3 has written its name", async () => await TimestampAsync(cluster, 3) > 0);
-        Assert.True(await third.EndAsync(TimeSpan.FromSeconds(20)));
+        var third = await cluster.Children.StartAsync("host3", CliSpm.Program, cluster.Arguments(3));
+        await NodeCluster.WaitAsync("host 3 has written its name", async () => await TimestampAsync(cluster, 3) > 0);
+        Assert.True(await third.EndAsync(Hang.Limit));
         Assert.Equal(0, third.ExitCode);
 
         Assert.Equal(0, await TimestampAsync(cluster, 3));
-        var moved = await cluster.SpmAsync("host", "handover", "--url", leader.Url);
-        Assert.True(moved.ExitCode == 0, moved.Errors);
+        await NodeCluster.HandOverAsync(leader.Client);
     }
 
     /// <returns>0 when nobody holds it; null when nobody ever did.</returns>

@@ -7,6 +7,7 @@ using OvirtSpm.SpmNode.Cluster;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Chains of images on a pool: QEMU's tools say what is in them, stock lvm2 what the group says.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeImageTests
 {
     const long Mib = 1L << 20;
@@ -160,9 +161,9 @@ public sealed class NodeImageTests
         {
             var cluster = await NodeCluster.CreateAsync();
             var spm = await cluster.StartAsync(1);
-            await NodeCluster.LeaderAsync([spm], TimeSpan.FromSeconds(20));
+            await NodeCluster.LeaderAsync([spm]);
             var user = await cluster.StartAsync(2);
-            await NodeCluster.LeaderAsync([spm, user], TimeSpan.FromSeconds(20));
+            await NodeCluster.LeaderAsync([spm, user]);
             return new ImagePool(cluster, user);
         }
 

@@ -5,6 +5,7 @@ using OvirtSpm.Interop.Nbd;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Files of other programs through a running node.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeImportTests
 {
     const int Size = 12 << 20;
@@ -16,7 +17,7 @@ public sealed class NodeImportTests
         DemoTools.Need("qemu-img", "qemu-storage-daemon");
         await using var cluster = await NodeCluster.CreateAsync();
         var spm = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([spm], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([spm]);
         var (disk, back) = (cluster.Run.At("disk"), cluster.Run.At("back"));
         var bytes = new byte[Size];
         new Random(1).NextBytes(bytes.AsSpan(Size - (3 << 20)));

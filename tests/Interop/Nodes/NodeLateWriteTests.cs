@@ -9,11 +9,9 @@ using OvirtSpm.SpmNode.Composition;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>R6 without a watchdog: a header that the storage held back until another host is SPM. Real processes, a real block device.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeLateWriteTests
 {
-    /// The scrub looks every second; the rest is for a machine that does other things, too.
-    static readonly TimeSpan RepairBound = TimeSpan.FromSeconds(5);
-
     [Fact]
     public async Task A_header_of_a_killed_SPM_that_lands_after_the_takeover_is_found_and_replaced_and_nothing_acknowledged_is_lost()
     {
@@ -24,13 +22,13 @@ public sealed class NodeLateWriteTests
         Assert.SkipUnless(holds.CanHold, "holding writes back needs the block controller of control groups");
         var nodes = await cluster.StartAsync(1, 2, 3);
         await NodeCluster.AcquaintedAsync(nodes);
-        var before = await NodeCluster.CreateVolumeAsync(await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60)));
+        var before = await NodeCluster.CreateVolumeAsync(await NodeCluster.LeaderAsync(nodes));
         using var lun = LunAccess.OpenLun(cluster.Lun, readOnly: true);
         var (spm, hold, asking) = await HoldSecondHeaderAsync(nodes, holds, before, lun);
         var others = nodes.Where(node => node != spm).ToArray();
 
         // Its deadline passes, the kernel's timer kills it, and it cannot end: its write is out.
-        var next = await NodeCluster.LeaderAsync(others, TimeSpan.FromSeconds(60));
+        var next = await NodeCluster.LeaderAsync(others);
         Assert.False(spm.Process.HasExited, "it was not waiting for a write");
         var after = await NodeCluster.CreateVolumeAsync(next);
         var whole = await MetadataReader.ReadAsync([lun.Metadata]);
@@ -39,8 +37,9 @@ public sealed class NodeLateWriteTests
 
         var landing = Stopwatch.StartNew();
         hold.LetGo();
-        await spm.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
-        await NodeCluster.WaitAsync(RepairBound, "the scrub has counted it", async () => (await next.Client.StatusAsync()).StaleWrites == counted + 1);
+        await spm.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit,
+            TestContext.Current.CancellationToken);
+        await NodeCluster.WaitAsync("the scrub has counted it", async () => (await next.Client.StatusAsync()).StaleWrites == counted + 1);
         var repaired = await MetadataReader.ReadAsync([lun.Metadata]);
         var acknowledged = await asking; // ends with the process: until then its sockets are open
         NodeCluster.Report($"a held header landed and was replaced, {landing.Elapsed.TotalMilliseconds:0} ms after it was let go");
@@ -52,9 +51,9 @@ public sealed class NodeLateWriteTests
 
         // The former SPM comes back, and an independent reader agrees with everybody.
         var again = await spm.RestartAsync();
-        await NodeCluster.LeaderAsync([.. others, again], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([.. others, again]);
         await NodeCluster.CreateVolumeAsync(again);
-        await Task.WhenAll(others.Append(again).Select(node => node.EndAsync(TimeSpan.FromSeconds(60))));
+        await Task.WhenAll(others.Append(again).Select(node => node.EndAsync()));
         using var lvm = LvmTool.Attach(cluster.File);
         lvm.MustRun("vgck", cluster.Domain);
         var listed = lvm.Report("lvs", "lv", "-o", "lv_name", cluster.Domain).Select(row => row.GetProperty("lv_name").GetString()).ToList();
@@ -66,7 +65,7 @@ public sealed class NodeLateWriteTests
     {
         for (var tries = 0; tries < 10; tries++)
         {
-            var spm = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60));
+            var spm = await NodeCluster.LeaderAsync(nodes);
             var hold = holds.Of(spm.HostId)!;
             Assert.True(hold.TryAdd(spm.Process.Pid), spm.Log);
             hold.Slow(10);

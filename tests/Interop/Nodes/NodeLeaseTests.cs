@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Cli;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Named leases, and what else was only to be had on the LUN, asked of any node of a running pool.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeLeaseTests
 {
     [Fact]
@@ -10,7 +11,7 @@ public sealed class NodeLeaseTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await cluster.StartAsync(1, 2);
-        await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);
         foreach (var node in nodes)
         {

@@ -8,9 +8,9 @@ using OvirtSpm.Monitor.Qmp;
 namespace OvirtSpm.Interop.Nodes;
 
 /// A node on a host's own disk, with a real guest.
+[Trait("suite", "local")]
 public class NodeLocalTests
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -44,19 +44,20 @@ public class NodeLocalTests
         // The next life of the node knows its volumes and its guests.
         await node.KillAsync();
         node = await node.RestartAsync();
-        await NodeCluster.WaitAsync(TimeSpan.FromMinutes(2), "the guest stands", async () => Assert.Single(await node.Client.GuestsAsync()) is { State: "io-error", Disks: [{ State: "paused" }] });
+        await NodeCluster.WaitAsync("the guest stands", async () =>
+            Assert.Single(await node.Client.GuestsAsync()) is { State: "io-error", Disks: [{ State: "paused" }] });
         Assert.Contains((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("is full", StringComparison.Ordinal));
         small.MakeRoom();
-        await NodeCluster.WaitAsync(TimeSpan.FromMinutes(2), "the guest is done", () => Task.FromResult(BootSectorGuest.Said(serial).EndsWith('#')));
+        await NodeCluster.WaitAsync("the guest is done", () => Task.FromResult(BootSectorGuest.Said(serial).EndsWith('#')));
         Assert.DoesNotContain('!', BootSectorGuest.Said(serial));
 
         await node.Client.AskAsync(new VolumeChange.Resize(96 << 20) { Volume = "db" });
         await node.Client.ForgetGuestAsync("guest");
         await using var monitor = await QmpSession.OpenAsync(await new QemuMonitorSocket(qmp).ConnectAsync(Stop), QmpLimits.Default, TimeProvider.System, Stop);
         Assert.Equal(96 << 20, (await monitor.ExecuteAsync("query-block", null, Stop))[1].GetProperty("inserted").GetProperty("image").GetProperty("virtual-size").GetInt64());
-        Assert.True(await guest.EndAsync(Patience));
+        Assert.True(await guest.EndAsync(Hang.Limit));
         await node.Client.DeactivateAsync(volume.Volume);
         await node.Client.AskAsync(new DeleteVolumeRequest("db"));
-        await node.EndAsync(Patience);
+        await node.EndAsync();
     }
 }

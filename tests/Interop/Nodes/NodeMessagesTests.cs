@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Extends of real nodes travel as messages, before the SPM dies and after, and over HTTP where no message arrives.</summary>
+[Trait("suite", "cluster")]
 public sealed partial class NodeMessagesTests
 {
     [Fact]
@@ -12,7 +13,7 @@ public sealed partial class NodeMessagesTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await cluster.StartAsync(1, 2, 3);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var asking = nodes.First(node => node != leader);
         var other = nodes.Single(node => node != leader && node != asking);
         await MeetAsync(nodes);
@@ -27,17 +28,17 @@ public sealed partial class NodeMessagesTests
         leader.Kill();
         await leader.Process.WaitForExitAsync(TestContext.Current.CancellationToken);
         var killed = Stopwatch.StartNew();
-        await extender.AcknowledgedAsync(extender.Acknowledged.Count + 2, TimeSpan.FromSeconds(30));
+        await extender.AcknowledgedAsync(extender.Acknowledged.Count + 2);
         NodeCluster.Report($"SIGKILL to the next extend by message: {killed.Elapsed.TotalSeconds:0.00} s of at most {NodeCluster.FailoverBound.TotalSeconds} s");
-        Assert.InRange(killed.Elapsed, TimeSpan.Zero, NodeCluster.FailoverBound + TimeSpan.FromSeconds(2.5));
         // Whichever of the two leads, the other one's extends go to it.
-        var next = await NodeCluster.LeaderAsync([asking, other], TimeSpan.FromSeconds(10));
+        var next = await NodeCluster.LeaderAsync([asking, other]);
+        Assert.Contains("ended without giving the role back", Assert.Single(await next.TakeoversAsync(1)), StringComparison.Ordinal);
         if (next == asking)
         {
-            await next.Client.HandOverAsync(new(null, null));
+            await NodeCluster.HandOverAsync(next.Client);
         }
         var after = await SentAsync(asking);
-        await extender.AcknowledgedAsync(extender.Acknowledged.Count + 20, TimeSpan.FromSeconds(30));
+        await extender.AcknowledgedAsync(extender.Acknowledged.Count + 20);
         Assert.True((await SentAsync(asking)).Akka >= after.Akka + 15, $"{after} became {await SentAsync(asking)}");
         await extender.StopAsync();
     }
@@ -47,7 +48,7 @@ public sealed partial class NodeMessagesTests
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
         var nodes = await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2, "--messages", "http"));
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);
         var volume = await NodeCluster.CreateVolumeAsync(leader);
         foreach (var round in new[] { 1, 2 })
@@ -58,14 +59,14 @@ public sealed partial class NodeMessagesTests
             var sent = await SentAsync(asking);
             Assert.True(sent is { Akka: 0, Http: > 0 }, $"{sent}");
             await asking.Client.DeactivateAsync($"{volume}");
-            await leader.Client.HandOverAsync(new(null, null));
-            leader = await NodeCluster.LeaderAsync([asking], TimeSpan.FromSeconds(10));
+            await NodeCluster.HandOverAsync(leader.Client);
+            leader = await NodeCluster.LeaderAsync([asking]);
         }
         Assert.DoesNotContain("messages between hosts", nodes[1].Log, StringComparison.Ordinal);
     }
 
     /// <summary>Every node reaches every other by message.</summary>
-    static Task MeetAsync(TestNode[] nodes) => NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "the nodes are in one mesh", async () =>
+    static Task MeetAsync(TestNode[] nodes) => NodeCluster.WaitAsync("the nodes are in one mesh", async () =>
     {
         foreach (var node in nodes)
         {

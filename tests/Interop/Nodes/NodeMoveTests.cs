@@ -7,11 +7,10 @@ using OvirtSpm.SpmNode.Demo;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A chain that moves between two pools whose nodes run; qemu-img judges the disk, lvm2 the groups.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeMoveTests
 {
     const int Mib = 1 << 20;
-
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task A_chain_moves_between_running_pools_also_when_the_node_that_it_leaves_is_killed_half_way()
@@ -21,7 +20,7 @@ public sealed class NodeMoveTests
         await using var one = await NodeCluster.CreateAsync();
         await using var other = await NodeCluster.CreateAsync();
         var (here, there) = (await one.StartAsync(1), await other.StartAsync(1));
-        await Task.WhenAll(NodeCluster.LeaderAsync([here], Patience), NodeCluster.LeaderAsync([there], Patience));
+        await Task.WhenAll(NodeCluster.LeaderAsync([here]), NodeCluster.LeaderAsync([there]));
         var (top, before) = (await FillAsync(one, here), one.Run.At("before"));
         Done(await one.SpmAsync("volume", "export", top, before, "--format", "raw", "--url", here.Url));
 
@@ -54,7 +53,7 @@ public sealed class NodeMoveTests
         }
         await there.Client.DeactivateAsync(top);
 
-        await Task.WhenAll(here.EndAsync(Patience), there.EndAsync(Patience));
+        await Task.WhenAll(here.EndAsync(), there.EndAsync());
         foreach (var cluster in new[] { one, other })
         {
             Done(await cluster.SpmAsync("domain", "check", "--lun", cluster.Lun));
@@ -70,14 +69,14 @@ public sealed class NodeMoveTests
         for (var tries = 0; tries < 5; tries++)
         {
             var moving = MoveAsync(cluster, volume, here, there);
-            await NodeCluster.WaitAsync(Patience, "the copy has begun", async () =>
+            await NodeCluster.WaitAsync("the copy has begun", async () =>
                 moving.IsCompleted || (await there.Client.TasksAsync()).Any(task => task is { Kind: "move", HasEnded: false, Progress: > 0 }));
             if (!moving.IsCompleted)
             {
                 await here.KillAsync();
                 var ended = await moving;
                 here = await here.RestartAsync();
-                await NodeCluster.LeaderAsync([here], Patience);
+                await NodeCluster.LeaderAsync([here]);
                 if (ended.ExitCode != 0)
                 {
                     Assert.True(ended.ExitCode == 1 && ended.Errors.StartsWith("spm: ", StringComparison.Ordinal), ended.Errors);
@@ -94,7 +93,7 @@ public sealed class NodeMoveTests
 
     /// <summary>Asked again until it is done: with T = 1 s a busy machine costs a term now and then.</summary>
     static Task EndsAsync(NodeCluster cluster, string volume, TestNode here, TestNode there) =>
-        NodeCluster.WaitAsync(Patience, "the move ended", async () =>
+        NodeCluster.WaitAsync("the move ended", async () =>
         {
             var moved = await MoveAsync(cluster, volume, here, there);
             Assert.True(moved.ExitCode is 0 or 1, moved.Errors);

@@ -7,6 +7,7 @@ using OvirtSpm.Interop.Nbd;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Somebody moves a special volume under running nodes, as pvmove does.</summary>
+[Trait("suite", "cluster")]
 public sealed partial class NodeMovedTests
 {
     /// R23: they renewed on at the old place, which the next SPM gives to a guest.
@@ -17,7 +18,7 @@ public sealed partial class NodeMovedTests
         Assert.SkipWhen(LvmTool.Missing() is not null, LvmTool.Missing() ?? "");
         await using var cluster = await NodeCluster.CreateAsync();
         var nodes = await cluster.StartAsync(1, 2);
-        var disk = await NodeCluster.CreateVolumeAsync(await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(60)), 256L << 20, "raw", noZero: true);
+        var disk = await NodeCluster.CreateVolumeAsync(await NodeCluster.LeaderAsync(nodes), 256L << 20, "raw", noZero: true);
         var active = await nodes[1].Client.ActivateAsync($"{disk}", readOnly: false);
         using var guest = NbdTool.Start(
             "qemu-io", "--image-opts", $"driver=raw,file.driver=nbd,file.export={disk},file.server.type=unix,file.server.path={active.Socket},file.reconnect-delay=120");
@@ -36,7 +37,7 @@ public sealed partial class NodeMovedTests
             lvm.MustRun("vgcfgrestore", "-y", "--force", "-f", backup, cluster.Domain);
             foreach (var node in nodes)
             {
-                await node.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30));
+                await node.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
                 await node.SaysAsync("the special volume 'ids' was moved");
                 Assert.Equal(1, node.Process.ExitCode);
             }
@@ -44,7 +45,7 @@ public sealed partial class NodeMovedTests
 
         // As different from their last life as two nodes that a person starts again.
         var again = await Task.WhenAll(nodes.Select(node => node.RestartAsync()));
-        await NodeCluster.CreateVolumeAsync(await NodeCluster.LeaderAsync(again, TimeSpan.FromSeconds(60)));
+        await NodeCluster.CreateVolumeAsync(await NodeCluster.LeaderAsync(again));
         // Its requests waited for the node; none of them failed.
         guestEnds.Cancel();
         var writes = await writing;

@@ -8,9 +8,10 @@ using OvirtSpm.SpmNode.Processes;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A guest's write hangs in the kernel, on the domain's second device. Leases go on, so only the ring's write can keep a lock or a count.</summary>
+[Trait("suite", "guests")]
 public sealed class NodeRingTests
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    static readonly TimeSpan Patience = Hang.Limit;
 
     [Fact]
     public async Task R7_R8_a_write_that_hangs_in_a_ring_keeps_its_volume_and_the_lock_of_its_killed_node()
@@ -22,7 +23,7 @@ public sealed class NodeRingTests
         using var hold = WriteHold.TryCreate(second.Path);
         Assert.SkipWhen(hold is null, "holding writes back needs the block controller of control groups");
         var node = await cluster.StartAsync(1, "--device", second.Path, "--activation", "auto");
-        await NodeCluster.LeaderAsync([node], Patience);
+        await NodeCluster.LeaderAsync([node]);
         Assert.Equal(new DataPathReply("nbd", "io_uring", "the LUN is a file", null), (await node.Client.StatusAsync()).DataPath);
         await NodeCluster.CreateVolumeAsync(node, (await node.Client.StatusAsync()).FreeBytes!.Value, "raw", noZero: true);
         await node.Client.AskAsync(new AddDeviceRequest(second.Path));

@@ -1,9 +1,11 @@
 using System.Net.Sockets;
 using System.Text;
+using OvirtSpm.Interop.Cli;
 
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A node that systemd started with <c>Type=notify</c>. The socket is the test's; the messages are those of sd_notify(3).</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeServiceTests
 {
     [Fact]
@@ -16,14 +18,14 @@ public sealed class NodeServiceTests
         try
         {
             var process = await cluster.Children.StartAsync(
-                "host1", "/bin/sh", ["-c", $"NOTIFY_SOCKET={path} exec \"$0\" \"$@\"", NodeCluster.Program, .. cluster.Arguments(1)]);
+                "host1", "/bin/sh", ["-c", $"NOTIFY_SOCKET={path} exec \"$0\" \"$@\"", CliSpm.Program, .. cluster.Arguments(1)]);
             var node = new TestNode(cluster, 1, process, []);
             await HearAsync(line => line.StartsWith("STATUS=joining", StringComparison.Ordinal));
             await HearAsync(line => line == "READY=1");
             await node.JoinedAsync();
             Assert.True((await node.Client.StatusAsync()).LeaseMarginSeconds > 0);
             await HearAsync(line => line.StartsWith("STATUS=leading, epoch ", StringComparison.Ordinal));
-            await node.EndAsync(TimeSpan.FromSeconds(60));
+            await node.EndAsync();
             await HearAsync(line => line == "STOPPING=1");
             await node.Client.DisposeAsync();
         }
@@ -34,7 +36,7 @@ public sealed class NodeServiceTests
 
         async Task<string> HearAsync(Func<string, bool> expected)
         {
-            using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+            using var limit = new CancellationTokenSource(Hang.Limit);
             var datagram = new byte[4096];
             while (true)
             {

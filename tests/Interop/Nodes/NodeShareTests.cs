@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Guest;
@@ -7,10 +6,9 @@ using OvirtSpm.Interop.Nbd;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Nodes on a domain in a directory; the guests open the files themselves.</summary>
+[Trait("suite", "guests")]
 public sealed class NodeShareTests
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -19,7 +17,7 @@ public sealed class NodeShareTests
         DemoTools.Need("qemu-system-x86_64");
         await using var cluster = await NodeCluster.InDirectoryAsync();
         var nodes = await cluster.StartAsync(1, 2, 3);
-        var spm = await NodeCluster.LeaderAsync(nodes, Patience);
+        var spm = await NodeCluster.LeaderAsync(nodes);
         TestNode[] others = [.. nodes.Where(node => node != spm)];
         var volume = await NodeCluster.CreateVolumeAsync(spm, 1L << 30);
         var active = await others[0].Client.ActivateAsync($"{volume}", readOnly: false);
@@ -32,12 +30,12 @@ public sealed class NodeShareTests
         await RefusedAsync("is active on 'host", () => spm.Client.AskAsync(new DeleteVolumeRequest($"{volume}")));
         await RefusedAsync("is in use by a program that has its file open", () => others[0].Client.DeactivateAsync($"{volume}"));
 
-        // Both the SPM and the guest's own node die: the guest does not wait for either.
+        // Both the SPM and the guest's own node die, and the third is stopped: the guest needs none of them.
+        others[1].Freeze();
         await Task.WhenAll(spm.KillAsync(), others[0].KillAsync());
-        var killed = Stopwatch.StartNew();
-        await guest.WriteAsync(100, 100);
-        Assert.InRange(killed.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));
-        var successor = await NodeCluster.LeaderAsync([others[1]], Patience);
+        await guest.WriteAsync(100, 100).WaitAsync(Hang.Limit);
+        others[1].Thaw();
+        var successor = await NodeCluster.LeaderAsync([others[1]]);
         await RefusedAsync(" is ", () => successor.Client.AskAsync(new DeleteVolumeRequest($"{volume}")));
         var back = await others[0].RestartAsync();
         Assert.Equal($"{volume}", Assert.Single((await back.Client.StatusAsync()).Active).Volume);
@@ -66,7 +64,7 @@ public sealed class NodeShareTests
         using var small = await SmallFileSystem.MountAsync(50L << 20);
         await using var cluster = await NodeCluster.InDirectoryAsync(small.Path);
         var node = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([node], Patience);
+        await NodeCluster.LeaderAsync([node]);
         var volume = await NodeCluster.CreateVolumeAsync(node, EndSector * 512L);
         var active = await node.Client.ActivateAsync($"{volume}", readOnly: false);
         var (boot, serial, qmp) = (cluster.Run.At("boot"), cluster.Run.At("serial"), cluster.Run.At("qmp"));
@@ -79,12 +77,13 @@ public sealed class NodeShareTests
             ]);
         await node.Client.WatchGuestAsync(new WatchGuestRequest(qmp, "guest"));
 
-        await NodeCluster.WaitAsync(TimeSpan.FromMinutes(2), "the guest stands", async () => Assert.Single(await node.Client.GuestsAsync()) is { State: "io-error", Disks: [{ State: "paused" }] });
+        await NodeCluster.WaitAsync("the guest stands", async () =>
+            Assert.Single(await node.Client.GuestsAsync()) is { State: "io-error", Disks: [{ State: "paused" }] });
         Assert.Contains((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("is full", StringComparison.Ordinal));
         small.MakeRoom();
-        await NodeCluster.WaitAsync(TimeSpan.FromMinutes(2), "the guest is done", () => Task.FromResult(BootSectorGuest.Said(serial).EndsWith('#')));
+        await NodeCluster.WaitAsync("the guest is done", () => Task.FromResult(BootSectorGuest.Said(serial).EndsWith('#')));
         Assert.DoesNotContain('!', BootSectorGuest.Said(serial));
-        Assert.True(await guest.EndAsync(Patience));
+        Assert.True(await guest.EndAsync(Hang.Limit));
         await node.Client.DeactivateAsync($"{volume}");
     }
 
@@ -95,7 +94,7 @@ public sealed class NodeShareTests
         await using var lun = await NodeCluster.CreateAsync();
         await using var directory = await NodeCluster.InDirectoryAsync();
         var (there, here) = (await lun.StartAsync(1), await directory.StartAsync(1));
-        await Task.WhenAll(NodeCluster.LeaderAsync([there], Patience), NodeCluster.LeaderAsync([here], Patience));
+        await Task.WhenAll(NodeCluster.LeaderAsync([there]), NodeCluster.LeaderAsync([here]));
         var raw = lun.Run.At("raw");
         var bytes = new byte[9 << 20];
         new Random(1).NextBytes(bytes);

@@ -1,6 +1,9 @@
+using OvirtSpm.Interop.Cli;
+
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>What becomes of a node when the shell or the terminal that started it is gone.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeSignalTests
 {
     /// The kernel sends SIGHUP and SIGCONT when a shell ends and something that it started is stopped. The node was gone without a word.
@@ -12,7 +15,7 @@ public sealed class NodeSignalTests
         node.Freeze();
         node.HangUp();
         node.Thaw();
-        await node.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(60));
+        await node.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
         await node.SaysAsync("(SIGHUP)");
         await node.SaysAsync("host id given back");
         Assert.Equal(0, node.Process.ExitCode);
@@ -24,12 +27,12 @@ public sealed class NodeSignalTests
     {
         await using var cluster = await NodeCluster.CreateAsync();
         var process = await cluster.Children.StartAsync(
-            "host1", "/bin/sh", ["-c", "exec \"$0\" \"$@\" 2>/dev/full", NodeCluster.Program, .. cluster.Arguments(1)]);
+            "host1", "/bin/sh", ["-c", "exec \"$0\" \"$@\" 2>/dev/full", CliSpm.Program, .. cluster.Arguments(1)]);
         var node = new TestNode(cluster, 1, process, []);
         await node.JoinedAsync();
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([node]);
         await NodeCluster.CreateVolumeAsync(node);
-        await node.EndAsync(TimeSpan.FromSeconds(60));
+        await node.EndAsync();
         Assert.Equal(0, process.ExitCode);
         await node.Client.DisposeAsync();
     }

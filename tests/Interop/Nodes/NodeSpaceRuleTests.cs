@@ -5,6 +5,7 @@ using OvirtSpm.Interop.Demo;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Rules for space, warnings and garbage through the API of running nodes.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeSpaceRuleTests
 {
     [Fact]
@@ -13,7 +14,7 @@ public sealed class NodeSpaceRuleTests
         DemoTools.Need("qemu-img");
         await using var cluster = await NodeCluster.CreateAsync(lunBytes: 12L << 30);
         var nodes = await cluster.StartAsync(1, 2);
-        var leader = await NodeCluster.LeaderAsync(nodes, TimeSpan.FromSeconds(20));
+        var leader = await NodeCluster.LeaderAsync(nodes);
         var other = nodes.Single(one => one != leader);
         var set = await cluster.SpmAsync("domain", "set", "--reserve", "10%", "--overcommit", "500%", "--url", other.Url, "--json");
         Assert.True(set.ExitCode == 0, set.Errors);
@@ -29,13 +30,13 @@ public sealed class NodeSpaceRuleTests
         Assert.Contains("kept for running guests", refusal.Message, StringComparison.Ordinal);
         refusal = await Assert.ThrowsAsync<Refusal>(() => NodeCluster.CreateVolumeAsync(other, 6 * size));
         Assert.Contains("over-commit of 500 %", refusal.Message, StringComparison.Ordinal);
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(20), "the SPM warns", async () =>
+        await NodeCluster.WaitAsync("the SPM warns", async () =>
             (await leader.Client.StatusAsync()) is { Space.Level: "reserve" } status && status.Warnings.Any(warning => warning.Contains("kept for running guests", StringComparison.Ordinal)));
         Assert.Equal(1, leader.Log.Split("kept for running guests: new volumes are refused").Length - 1);
         Assert.Contains("spm_space_level 3", await leader.MetricsAsync(), StringComparison.Ordinal);
 
         await other.Client.AskAsync(new DeleteVolumeRequest($"{filler}"));
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(20), "all is well", async () => (await leader.Client.StatusAsync()) is { Space.Level: "ample" });
+        await NodeCluster.WaitAsync("all is well", async () => (await leader.Client.StatusAsync()) is { Space.Level: "ample" });
 
         var dry = await cluster.SpmAsync("domain", "gc", "--url", other.Url);
         Assert.True(dry.ExitCode == 0, dry.Errors);

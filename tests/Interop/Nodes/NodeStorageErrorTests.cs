@@ -6,6 +6,7 @@ using OvirtSpm.SpmNode.Demo;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A real guest on a volume of a real node, and a write that fails in between: QEMU's blkdebug refuses one.</summary>
+[Trait("suite", "guests")]
 public sealed class NodeStorageErrorTests
 {
     const uint EndSector = 8192;
@@ -16,7 +17,7 @@ public sealed class NodeStorageErrorTests
         DemoTools.Need("qemu-system-x86_64");
         await using var cluster = await NodeCluster.CreateAsync();
         var node = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([node]);
         var volume = await NodeCluster.CreateVolumeAsync(node);
         var active = await node.Client.ActivateAsync($"{volume}", readOnly: false);
         using var folder = new QemuFolder();
@@ -32,7 +33,7 @@ public sealed class NodeStorageErrorTests
         await WatchAsync("leave_paused");
         await qemu.ExecuteAsync("cont");
 
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "the node tells that it stands", async () =>
+        await NodeCluster.WaitAsync("the node tells that it stands", async () =>
             (await node.Client.GuestsAsync()) is [{ State: "io-error", StorageError: true, ResumeBehavior: "leave_paused", Why: { } why, Disks: [{ State: "failed" }] }]
             && why.Contains("left paused by its policy", StringComparison.Ordinal));
         Assert.Contains((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("guest 'g1' stands on a storage error: device", StringComparison.Ordinal));
@@ -43,9 +44,9 @@ public sealed class NodeStorageErrorTests
         Assert.Contains("spm_guest_resumes_total{reason=\"storage\"} 0", metrics, StringComparison.Ordinal);
 
         await WatchAsync("auto_resume");
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(120), "the guest has written all", () => Task.FromResult(Serial().EndsWith('#')));
+        await NodeCluster.WaitAsync("the guest has written all", () => Task.FromResult(Serial().EndsWith('#')));
         Assert.Equal(new string('.', (int)EndSector / BootSectorGuest.SectorsPerWrite) + "#", Serial());
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "the metrics tell that it was continued", async () =>
+        await NodeCluster.WaitAsync("the metrics tell that it was continued", async () =>
         {
             metrics = await node.MetricsAsync();
             return metrics.Contains("spm_guests_on_storage_error 0", StringComparison.Ordinal)

@@ -6,6 +6,7 @@ using OvirtSpm.SpmNode.Cluster;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Long work through real nodes: followed, and told by the next SPM. (Cancelling: NodeTransferTests.)</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeTaskTests
 {
     const long Mib = 1L << 20;
@@ -16,9 +17,9 @@ public sealed class NodeTaskTests
         DemoTools.Need("qemu-img", "qemu-io", "qemu-storage-daemon");
         await using var cluster = await NodeCluster.CreateAsync();
         var spm = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([spm], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([spm]);
         var other = await cluster.StartAsync(2);
-        await NodeCluster.LeaderAsync([spm, other], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([spm, other]);
         var host = other.Client;
         var source = $"{Guid.NewGuid()}";
         await host.AskAsync(new CreateVolumeRequest(source, null, 2048 * Mib, "cow", "source", false));
@@ -74,10 +75,10 @@ public sealed class NodeTaskTests
             Assert.Equal(System.Net.HttpStatusCode.Created, begun.StatusCode);
         }
         await NodeCluster.AcquaintedAsync([spm, other]);
-        await host.HandOverAsync(new HandOverRequest("host2", null));
+        await NodeCluster.HandOverAsync(host, "host2");
         (spm, other) = (other, spm);
         host = other.Client;
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "what was left half-made is taken back", async () =>
+        await NodeCluster.WaitAsync("what was left half-made is taken back", async () =>
             (await host.TaskAsync(handed)).State == "failed" && (await host.AskAsync(new ListVolumesRequest())).All(volume => volume.Volume != left));
 
         // This one waits for us half-way when its SPM dies; the host that is asked is not the SPM and sends on.
@@ -94,13 +95,13 @@ public sealed class NodeTaskTests
         }
         Assert.Equal(("running", 0.25), ((task = await host.TaskAsync(open)).State, task.Progress));
         await spm.KillAsync();
-        await NodeCluster.LeaderAsync([other], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([other]);
         task = await host.TaskAsync(done);
         Assert.Equal(("done", kept), (task.State, task.Result!.Volume));
         // The dead SPM's map entry keeps the extents until its machine says that nothing is on its way any more.
         Assert.Equal("running", (await host.TaskAsync(open)).State);
         await spm.RestartAsync();
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(60), "what the dead SPM left half-made is taken back", async () =>
+        await NodeCluster.WaitAsync("what the dead SPM left half-made is taken back", async () =>
             (await host.TaskAsync(open)).State == "failed" && (await host.AskAsync(new ListVolumesRequest())).All(volume => volume.Volume != half));
         Assert.Equal(RefusalCode.NotFound, (await Assert.ThrowsAsync<Refusal>(() => host.TaskAsync(ids.Next()))).Code);
         Assert.Equal(RefusalCode.Invalid, (await Assert.ThrowsAsync<Refusal>(() => host.TaskAsync("mine"))).Code);

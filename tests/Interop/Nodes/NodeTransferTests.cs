@@ -8,6 +8,7 @@ using OvirtSpm.Interop.Nbd;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>Disks sent to an SPM and read from it over HTTP; QEMU says whether they are the same.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeTransferTests
 {
     const int Mib = 1 << 20;
@@ -24,7 +25,7 @@ public sealed class NodeTransferTests
         DemoTools.Need("qemu-img", "qemu-io", "qemu-storage-daemon");
         await using var cluster = await NodeCluster.CreateAsync();
         var spm = await cluster.StartAsync(1);
-        await NodeCluster.LeaderAsync([spm], TimeSpan.FromSeconds(60));
+        await NodeCluster.LeaderAsync([spm]);
         var free = (await spm.Client.StatusAsync()).FreeBytes;
         using var http = new HttpClient { BaseAddress = new Uri(spm.Url), Timeout = TimeSpan.FromMinutes(5) };
         var sent = cluster.Run.At("sent");
@@ -88,7 +89,7 @@ public sealed class NodeTransferTests
         }
         // And QEMU, opening the volume as a guest's disk, finds nothing to complain about.
         var exported = cluster.Run.At("exported");
-        await spm.EndAsync(TimeSpan.FromSeconds(60));
+        await spm.EndAsync();
         var export = await cluster.SpmAsync("volume", "export", volume.Volume, exported, "--format", "qcow2", "--lun", cluster.Lun);
         Assert.True(export.ExitCode == 0, export.Errors);
         Assert.Contains("identical", await NbdTool.RunAsync("qemu-img", "compare", "-f", "raw", "-F", "qcow2", sent, exported), StringComparison.Ordinal);

@@ -7,6 +7,7 @@ using OvirtSpm.Interop.Nodes.Walk;
 namespace OvirtSpm.Interop.Nodes;
 
 /// <summary>A random walk through everything that can be done with volumes, by three nodes that are killed in the middle of it.</summary>
+[Trait("suite", "cluster")]
 public sealed class NodeWalkTests
 {
     [Fact]

@@ -1,3 +1,4 @@
+using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Demo;
 using OvirtSpm.SpmNode.Processes;
@@ -23,7 +24,8 @@ sealed class TestNode(NodeCluster cluster, int hostId, ChildProcess process, str
 
     /// <summary>Its log has these words: they are written a moment after what they tell of, by a thread of their own.</summary>
     public Task SaysAsync(string words) =>
-        NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), $"'{words}' in {cluster.Run.Log($"host{hostId}")}", () => Task.FromResult(Log.Contains(words, StringComparison.Ordinal)));
+        NodeCluster.WaitAsync($"'{words}' in {cluster.Run.Log($"host{hostId}")}", () =>
+            Task.FromResult(Log.Contains(words, StringComparison.Ordinal)));
 
     /// <summary>As a scrape gets them.</summary>
     public async Task<string> MetricsAsync()
@@ -36,12 +38,12 @@ sealed class TestNode(NodeCluster cluster, int hostId, ChildProcess process, str
     public async Task JoinedAsync()
     {
         var file = Path.Combine(cluster.StateOf(hostId), "url");
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(120), $"host {hostId} joins: {cluster.Run.Log($"host{hostId}")}", async () =>
+        await NodeCluster.WaitAsync($"host {hostId} joins: {cluster.Run.Log($"host{hostId}")}", async () =>
         {
             Assert.False(process.HasExited, $"host {hostId} ended: {(process.HasExited ? Log : "")}");
             if (client is null && File.Exists(file) && await File.ReadAllTextAsync(file) is { Length: > 0 } url)
             {
-                (Url, client) = (url, new NodeClient(url, TimeSpan.FromSeconds(30)));
+                (Url, client) = (url, new NodeClient(url, Hang.Limit));
             }
             return client is not null && (await client.StatusAsync()) is { LeaseMarginSeconds: > 0 };
         });
@@ -63,8 +65,20 @@ sealed class TestNode(NodeCluster cluster, int hostId, ChildProcess process, str
     public void HangUp() => Signal(SigHup);
 
     /// <summary>SIGTERM, and its orderly end.</summary>
-    public async Task EndAsync(TimeSpan patience) =>
-        Assert.True(await process.EndAsync(patience), $"host {hostId} did not end within {patience.TotalSeconds:0} s of SIGTERM");
+    public async Task EndAsync() => Assert.True(await process.EndAsync(Hang.Limit), $"host {hostId} hangs after SIGTERM");
+
+    /// <summary>Why each former SPM stopped leading, oldest first, once the event log has so many takeovers.</summary>
+    public async Task<IReadOnlyList<string>> TakeoversAsync(int count)
+    {
+        List<string> found = [];
+        await NodeCluster.WaitAsync($"{count} takeovers in the event log", async () =>
+        {
+            var events = await Client.AskAsync(new EventsRequest(Kind: EventKind.TookOver));
+            found = [.. events.OrderBy(one => one.Epoch).Select(one => one.Text)];
+            return found.Count >= count;
+        });
+        return found;
+    }
 
     /// <summary>The same node again: same host id, name and state.</summary>
     public async Task<TestNode> RestartAsync()

@@ -6,6 +6,7 @@ using OvirtSpm.Leases.OnDisk;
 namespace OvirtSpm.Interop.Ovirt;
 
 /// <summary>A domain of oVirt is led from here, works, and is given back as it was.</summary>
+[Trait("suite", "formats")]
 public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<OvirtTemplates>
 {
     static readonly string[] Adopt = ["domain", "adopt", "--io-timeout", "1", "--watchdog-timeout", "0"];
@@ -102,7 +103,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         await using (var cluster = NodeCluster.On(domain.Path, OvirtDomain.Uuid))
         {
             var node = await cluster.StartAsync(1);
-            await NodeCluster.LeaderAsync([node], TimeSpan.FromSeconds(60));
+            await NodeCluster.LeaderAsync([node]);
             var seen = await node.Client.AskAsync(new ListVolumesRequest());
             Assert.Equal([.. OvirtVolume.Usual.Select(volume => volume.Name), OvirtDomain.Stray], seen.Select(volume => volume.Volume).Order(StringComparer.Ordinal));
             var grown = await node.Client.AskAsync(new ExtendVolumeRequest(2 * CliLun.Gib, null, null, null) { Volume = leaf.Name });
@@ -117,7 +118,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
             await node.Client.DeactivateAsync(snapshot.Volume);
             await node.Client.AskAsync(new DeleteVolumeRequest(snapshot.Volume));
             await node.Client.AskAsync(new DeleteVolumeRequest($"{made}"));
-            await node.EndAsync(TimeSpan.FromSeconds(60));
+            await node.EndAsync();
         }
         domain.Lun.Lvm.MustRun("vgck", OvirtDomain.Uuid);
         (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Succeeded();

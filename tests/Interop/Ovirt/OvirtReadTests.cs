@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Cli;
 namespace OvirtSpm.Interop.Ovirt;
 
 /// <summary>A domain of oVirt as it is: every reading verb tells what is there, and not a byte of the LUN changes.</summary>
+[Trait("suite", "formats")]
 public sealed class OvirtReadTests(OvirtTemplates templates) : IClassFixture<OvirtTemplates>
 {
     [Theory]

@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Tests.Offline;
 namespace OvirtSpm.Interop.Ovirt;
 
 /// <summary>A domain on files, made by the tools that oVirt uses: sanlock for the leases, qemu-img for the disks.</summary>
+[Trait("suite", "formats")]
 public sealed class OvirtShareTests
 {
     const string Child = "22222222-aaaa-4bbb-8ccc-000000000002";

@@ -4,6 +4,7 @@ using OvirtSpm.Monitor.Qmp;
 namespace OvirtSpm.Interop.Qemu;
 
 /// <summary>What the watch relies on, asked of the real QEMU: a new version that behaves otherwise fails here, not in a pool.</summary>
+[Trait("suite", "guests")]
 public sealed class QemuMonitorTests : IDisposable
 {
     private const long MiB = 1 << 20;
@@ -90,7 +91,7 @@ public sealed class QemuMonitorTests : IDisposable
         await using var qemu = await QemuProcess.StartAsync(folder, ["-machine", "none", .. Chain(disk)]);
         var writer = await WriterAsync(qemu, "0 16M");
         await using var ending = new Ending(() => QemuTool.EndAsync(writer));
-        await disk.FirstHeld.WaitAsync(TimeSpan.FromSeconds(20));
+        await disk.FirstHeld.WaitAsync(Hang.Limit);
 
         Assert.Equal("running", (await BlockLook.TakeAsync(qemu.Control, null, default)).RunStatus);
         await qemu.ExecuteAsync("block-set-write-threshold", $$"""{"node-name": "p", "write-threshold": {{64 * MiB}}}""");

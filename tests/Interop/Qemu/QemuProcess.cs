@@ -29,7 +29,7 @@ internal sealed class QemuProcess : IAsyncDisposable
             ["-nodefaults", "-display", "none", "-qmp", $"unix:{watch},server=on,wait=off", "-qmp", $"unix:{control},server=on,wait=off", .. arguments]);
         var connection = new QmpConnection(new QemuMonitorSocket(control), QmpLimits.Default,
             new BackOff(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(100)), TimeProvider.System);
-        using var late = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var late = new CancellationTokenSource(Hang.Limit);
         var sessions = connection.SessionsAsync(late.Token).GetAsyncEnumerator();
         if (!await sessions.MoveNextAsync())
         {

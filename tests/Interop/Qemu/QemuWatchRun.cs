@@ -8,7 +8,7 @@ namespace OvirtSpm.Interop.Qemu;
 /// <summary>The watch under test, running against a real QEMU; waits for states by its own notifications.</summary>
 internal sealed class QemuWatchRun : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = Hang.Limit;
 
     private readonly CancellationTokenSource stop = new();
     private readonly Meter meter = new(MonitorInstruments.MeterName);

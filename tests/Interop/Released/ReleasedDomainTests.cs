@@ -6,6 +6,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Released;
 
 /// Whoever has disks in a domain of an earlier release keeps them: it is read, led and changed by the program of now.
+[Trait("suite", "formats")]
 public sealed class ReleasedDomainTests
 {
     /// <summary>The node that led each of these domains, killed with its first volume active.</summary>
@@ -38,13 +39,13 @@ public sealed class ReleasedDomainTests
         using var domain = await ReleasedDomain.UnpackAsync(release);
         await using var cluster = NodeCluster.On(domain.Lun, "");
         var node = await cluster.StartAsync(2);
-        await NodeCluster.LeaderAsync([node], NodeCluster.FailoverBound * 4);
+        await NodeCluster.LeaderAsync([node]);
         Task<CliResult> AskAsync(params string[] words) => CliSpm.RunAsync([.. words, "--url", node.Url, "--json"]);
         async Task<Dictionary<string, JsonElement>> ListAsync() =>
             (await AskAsync("volume", "list")).Succeeded().Json.EnumerateArray().ToDictionary(volume => volume.GetProperty("alias").GetString()!);
 
         // The host's life is looked at since this node runs, the SPM's lease since before.
-        await NodeCluster.WaitAsync(NodeCluster.FailoverBound * 2, $"'{DeadHost}' counts as dead", async () =>
+        await NodeCluster.WaitAsync($"'{DeadHost}' counts as dead", async () =>
             (await AskAsync("host", "confirm-dead", DeadHost, "--yes", DeadHost)).IsCivil().ExitCode == 0);
         foreach (var (volume, sum) in domain.Contents)
         {
@@ -67,7 +68,7 @@ public sealed class ReleasedDomainTests
         Assert.Equal(domain.Contents.Single(content => content.Volume == merged).Sum, await ReleasedDomain.SumAsync(domain.PathOf("merged")));
 
         // Without a node, too.
-        await node.EndAsync(TimeSpan.FromSeconds(15));
+        await node.EndAsync();
         Assert.Equal(640 * CliLun.Mib, (await OfflineAsync(domain, "volume", "extend", "later", "600M")).GetProperty("allocatedBytes").GetInt64());
         Assert.True((await OfflineAsync(domain, "domain", "check")).GetProperty("ok").GetBoolean());
         Assert.True((await OfflineAsync(domain, "metadata", "check")).GetProperty("ok").GetBoolean());

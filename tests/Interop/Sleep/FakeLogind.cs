@@ -46,7 +46,7 @@ sealed class FakeLogind : IAsyncDisposable
     public static async Task<FakeLogind> StartAsync(PrivateBus bus)
     {
         var logind = new FakeLogind(bus.Address);
-        await NodeCluster.WaitAsync(TimeSpan.FromSeconds(30), "the name is owned", () => Task.FromResult(Volatile.Read(ref logind.serial) > 1 && logind.Owns));
+        await NodeCluster.WaitAsync("the name is owned", () => Task.FromResult(Volatile.Read(ref logind.serial) > 1 && logind.Owns));
         return logind;
     }
 

@@ -1,13 +1,14 @@
 using System.Diagnostics;
+using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
 using OvirtSpm.SpmNode.Linux;
 
 namespace OvirtSpm.Interop.Sleep;
 
 /// <summary>R26 over a real D-Bus daemon.</summary>
+[Trait("suite", "cluster")]
 public sealed class SleepTests
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -23,7 +24,7 @@ public sealed class SleepTests
         logind.TellSleep(true);
         Assert.True(await manager.NextAsync(Stop));
         manager.LetGo();
-        await NodeCluster.WaitAsync(Patience, "the lock is let go", () => Task.FromResult(logind.Held.Length == 0));
+        await NodeCluster.WaitAsync("the lock is let go", () => Task.FromResult(logind.Held.Length == 0));
         // Both before the answer to the next call: they wait.
         logind.TellSleep(false);
         logind.TellSleep(true);
@@ -69,29 +70,29 @@ public sealed class SleepTests
         await using var logind = await FakeLogind.StartAsync(bus);
         await using var cluster = await NodeCluster.CreateAsync();
         var process = await cluster.Children.StartAsync(
-            "host1", "env", ["DBUS_SYSTEM_BUS_ADDRESS=" + bus.Address, NodeCluster.Program, .. cluster.Arguments(1), "--sleep", "logind"]);
+            "host1", "env", ["DBUS_SYSTEM_BUS_ADDRESS=" + bus.Address, CliSpm.Program, .. cluster.Arguments(1), "--sleep", "logind"]);
         var sleeper = new TestNode(cluster, 1, process, []);
         await sleeper.JoinedAsync();
-        await NodeCluster.LeaderAsync([sleeper], Patience);
-        await NodeCluster.WaitAsync(Patience, "the lock is held", () => Task.FromResult(logind.Held.Length == 1));
+        await NodeCluster.LeaderAsync([sleeper]);
+        await NodeCluster.WaitAsync("the lock is held", () => Task.FromResult(logind.Held.Length == 1));
         var other = await cluster.StartAsync(2, "--sleep", "none");
         await NodeCluster.AcquaintedAsync([sleeper, other]);
 
         logind.TellSleep(true);
-        await NodeCluster.WaitAsync(Patience, "the machine may sleep", () => Task.FromResult(logind.Held.Length == 0));
+        await NodeCluster.WaitAsync("the machine may sleep", () => Task.FromResult(logind.Held.Length == 0));
         Assert.NotEqual("leading", (await sleeper.Client.StatusAsync()).Role);
         await sleeper.SaysAsync("not SPM: this machine may sleep");
-        Assert.Same(other, await NodeCluster.LeaderAsync([sleeper, other], Patience));
+        Assert.Same(other, await NodeCluster.LeaderAsync([sleeper, other]));
 
         // Its rival gone, only sleep keeps it from the lease.
-        await other.EndAsync(Patience);
-        await NodeCluster.WaitAsync(Patience, "the lease is free", async () => (await sleeper.Client.StatusAsync()).LeaderId is null);
+        await other.EndAsync();
+        await NodeCluster.WaitAsync("the lease is free", async () => (await sleeper.Client.StatusAsync()).LeaderId is null);
         Assert.Equal("following", (await sleeper.Client.StatusAsync()).Role);
         logind.TellSleep(false);
-        await NodeCluster.WaitAsync(Patience, "the lock is held again", () => Task.FromResult(logind.Held.Length == 1));
-        Assert.Same(sleeper, await NodeCluster.LeaderAsync([sleeper], Patience));
-        await sleeper.EndAsync(Patience);
-        await NodeCluster.WaitAsync(Patience, "no lock outlives the node", () => Task.FromResult(logind.Held.Length == 0));
+        await NodeCluster.WaitAsync("the lock is held again", () => Task.FromResult(logind.Held.Length == 1));
+        Assert.Same(sleeper, await NodeCluster.LeaderAsync([sleeper]));
+        await sleeper.EndAsync();
+        await NodeCluster.WaitAsync("no lock outlives the node", () => Task.FromResult(logind.Held.Length == 0));
         await sleeper.Client.DisposeAsync();
     }
 }

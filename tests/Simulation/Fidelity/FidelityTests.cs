@@ -7,6 +7,7 @@ namespace OvirtSpm.Simulation.Fidelity;
 /// What the simulation does beyond it (a write that lands after its time-out, torn groups of sectors, a path that is cut) cannot be asked
 /// of a real device on demand. The locks of R7 are the kernel's: tests/SpmNode.Tests/Linux/RangeLockTests.cs.
 /// </remarks>
+[Trait("suite", "local")]
 public class FidelityTests
 {
     public static TheoryData<FidelityKind> Kinds => new(Enum.GetValues<FidelityKind>());

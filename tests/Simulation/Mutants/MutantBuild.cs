@@ -11,7 +11,7 @@ internal sealed class MutantBuild : IDisposable
 
     public MutantBuild(Mutant mutant)
     {
-        var project = Path.Combine(Repository.Root, mutant.Project);
+        var project = Path.Combine(Clone.Root, mutant.Project);
         var source = Path.Combine(project, mutant.File);
         var changed = Path.Combine(folder, Path.GetFileName(mutant.File));
         File.WriteAllText(changed, Change(mutant, File.ReadAllText(source)));

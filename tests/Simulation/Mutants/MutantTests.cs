@@ -16,10 +16,12 @@ public partial class MutantTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Quick))]
+    [Trait("suite", "sim")]
     public void A_rule_broken_on_purpose_is_found_at_once(string mutant) => Find(mutant, 100);
 
     [Theory(Explicit = true)]
     [MemberData(nameof(Slow))]
+    [Trait("suite", "sim")]
     public void A_rule_broken_on_purpose_is_found(string mutant) => Find(mutant, MostSeeds);
 
     /// A mutant whose text has moved would otherwise be noticed only by those who run the explicit tests.
@@ -28,7 +30,7 @@ public partial class MutantTests(ITestOutputHelper output)
     {
         foreach (var mutant in Mutant.All)
         {
-            var text = File.ReadAllText(Path.Combine(Repository.Root, mutant.Project, mutant.File));
+            var text = File.ReadAllText(Path.Combine(Clone.Root, mutant.Project, mutant.File));
             Assert.True(text.Split(mutant.Old).Length == 2, $"{mutant.Name}: the text is not exactly once in {mutant.File}");
         }
     }
@@ -38,11 +40,13 @@ public partial class MutantTests(ITestOutputHelper output)
         var mutant = Mutant.All.Single(mutant => mutant.Name == name);
         using var build = new MutantBuild(mutant);
         string[] world = mutant.Cuts ? ["--cuts", "--hosts", "5"] : [];
-        var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Repository.Root, TimeSpan.FromMinutes(30));
+        var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root,
+            TimeSpan.FromMinutes(30));
         Assert.True(code == 1, $"{name} was not found in {seeds} seeds: exit code {code}\n{said}");
         var verdict = Verdict().Match(said);
         var (whole, otherwise) = Repository.Run(
-            Path.Combine(AppContext.BaseDirectory, "Simulation"), ["simulate", "--seed", verdict.Groups[1].Value, "--seeds", "1", .. world], Repository.Root, TimeSpan.FromMinutes(5));
+            Path.Combine(AppContext.BaseDirectory, "Simulation"), ["simulate", "--seed", verdict.Groups[1].Value, "--seeds", "1",
+                .. world], Clone.Root, TimeSpan.FromMinutes(5));
         Assert.True(whole == 0, $"the seed that found {name} fails without it, too: that is no proof, and a bug\n{otherwise}");
         output.WriteLine($"{name}: {Done().Match(said).Value}; {verdict.Value}");
     }

@@ -2,11 +2,9 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Simulation.Mutants;
 
-/// <summary>The sources these tests were built from, and the SDK that built them.</summary>
+/// <summary>Runs the SDK that built these tests, and what it builds.</summary>
 internal static class Repository
 {
-    public static string Root { get; } = Find();
-
     public static string Dotnet { get; } = Environment.GetEnvironmentVariable("DOTNET_ROOT") is { Length: > 0 } home && File.Exists(Path.Combine(home, "dotnet"))
         ? Path.Combine(home, "dotnet")
         : "dotnet";
@@ -24,18 +22,5 @@ internal static class Repository
         }
 
         return (process.ExitCode, output.Result + error.Result);
-    }
-
-    private static string Find()
-    {
-        for (var directory = new DirectoryInfo(AppContext.BaseDirectory); directory is not null; directory = directory.Parent)
-        {
-            if (File.Exists(Path.Combine(directory.FullName, "ovirt-spm.sln")))
-            {
-                return directory.FullName;
-            }
-        }
-
-        throw new InvalidOperationException($"no repository above {AppContext.BaseDirectory}");
     }
 }

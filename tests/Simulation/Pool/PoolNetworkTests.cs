@@ -59,6 +59,7 @@ public class PoolNetworkTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("part", "seeds")]
+    [Trait("suite", "sim")]
     public void Networks_that_fail_in_parts_leave_one_SPM_that_others_reach()
     {
         foreach (var hosts in (int[])[3, 5])

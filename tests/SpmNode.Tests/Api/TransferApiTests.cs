@@ -45,7 +45,7 @@ public sealed class TransferApiTests
         Assert.Equal(HttpStatusCode.RequestedRangeNotSatisfiable, await served.PatchAsync($$"""{"op":"zero","offset":1,"size":{{Size}}}"""));
         Assert.Equal(HttpStatusCode.RequestedRangeNotSatisfiable, await served.PatchAsync("""{"op":"zero","offset":-1,"size":1}"""));
         Assert.Equal(HttpStatusCode.RequestedRangeNotSatisfiable, await served.PatchAsync("""{"op":"zero","offset":9223372036854775807,"size":9223372036854775807}"""));
-        Assert.All(served.Disk.Bytes, value => Assert.Equal(0xEE, value));
+        Assert.Equal(-1, served.Disk.Bytes.AsSpan().IndexOfAnyExcept((byte)0xEE));
         Assert.Equal(0, (await served.StatusAsync()).ReceivedBytes);
     }
 
@@ -151,7 +151,7 @@ public sealed class TransferApiTests
             Assert.Equal((status, said, "bytes"), ((int)response.StatusCode, response.Content.Headers.ContentRange?.ToString(), string.Join(",", response.Headers.AcceptRanges)));
             Assert.Equal(length, response.Content.Headers.ContentLength);
             var body = await response.Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
-            Assert.Equal(method == HttpMethod.Head ? [] : content[from..(from + length)], body);
+            Assert.True(body.AsSpan().SequenceEqual(content.AsSpan(from, method == HttpMethod.Head ? 0 : length)), "other bytes");
         }
     }
 

@@ -11,6 +11,9 @@ namespace OvirtSpm.SpmNode.Tests.Composition;
 
 public sealed class ApiSocketTests : IDisposable
 {
+    /// <summary>Not the user who runs the tests: a node trusts its own user.</summary>
+    static readonly uint Stranger = Native.geteuid() + 1;
+
     readonly string state = Directory.CreateTempSubdirectory("spm-api-").FullName;
 
     string SocketPath => SocketPlace.OfApi(state);
@@ -34,7 +37,8 @@ public sealed class ApiSocketTests : IDisposable
         var (node, spm) = (new ScriptedNode(), new ScriptedNode());
         await using var leader = await ServedNode.StartAsync(spm);
         await using var served = await ServedNode.StartAsync(
-            node, new(new LocalCallers(isOpen: false, isLoopbackOpen: false, hasGroup: false, TimeProvider.System) { OwnerOf = (_, _) => 1000 }, local: socket.Listener));
+            node, new(new LocalCallers(isOpen: false, isLoopbackOpen: false, hasGroup: false, TimeProvider.System) { OwnerOf = (_, _) =>
+                Stranger }, local: socket.Listener));
         await using var overTcp = new NodeClient(served.Url);
         Assert.Equal(RefusalCode.Denied, (await Assert.ThrowsAsync<Refusal>(() => overTcp.AskAsync(new ListVolumesRequest()))).Code);
 

@@ -2,12 +2,14 @@ using System.Net;
 using System.Net.Sockets;
 using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;
 
 public sealed class LocalCallersTests : IDisposable
 {
-    const uint Somebody = 1000;
+    /// <summary>Not the user who runs the tests: a node trusts its own user.</summary>
+    static readonly uint Somebody = Native.geteuid() + 1;
 
     readonly Socket listener = NodeHost.Listen("127.0.0.1:0");
     readonly Socket client = new(SocketType.Stream, ProtocolType.Tcp);
@@ -23,7 +25,7 @@ public sealed class LocalCallersTests : IDisposable
     public async Task Over_loopback_root_may_do_everything_and_other_users_nothing()
     {
         Assert.Equal(new Caller(Role.Admin, "root"), await Callers((_, _) => 0).FindAsync(served));
-        Assert.Equal(new Caller(Role.None, "user 1000"), await Callers((_, _) => Somebody).FindAsync(served));
+        Assert.Equal(new Caller(Role.None, $"user {Somebody}"), await Callers((_, _) => Somebody).FindAsync(served));
         Assert.Equal(Role.Admin, (await Callers((_, _) => Somebody, isOpen: true).FindAsync(served))!.Role);
     }
 

@@ -73,7 +73,7 @@ public sealed class NodeLifeTests : IDisposable
             Assert.False(waiting.IsCompleted);
             clock.Start();
         }, node: new ScriptedNode { Tasks = tasks });
-        Assert.InRange(clock.Elapsed.TotalSeconds, 0.2, 20);
+        Assert.True(clock.Elapsed.TotalSeconds >= 0.2, $"cut off after {clock.Elapsed}");
         await Assert.ThrowsAsync<HttpRequestException>(() => waiting!);
     }
 

@@ -7,6 +7,7 @@ using OvirtSpm.SpmNode.Tests.Linux.Btrfs;
 
 namespace OvirtSpm.SpmNode.Tests.Hooks;
 
+[Trait("suite", "local")]
 public sealed class HookedDomainTests
 {
     static CancellationToken Stop => TestContext.Current.CancellationToken;

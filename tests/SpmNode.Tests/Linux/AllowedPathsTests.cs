@@ -8,6 +8,7 @@ namespace OvirtSpm.SpmNode.Tests.Linux;
 public sealed class AllowedPathsTests
 {
     [Fact]
+    [Trait("suite", "local")]
     public async Task A_volume_of_a_domain_is_not_taken_in_where_its_share_is_allowed()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "the list has to belong to root");

@@ -38,6 +38,7 @@ public class DeviceMapperAbiTests
         """;
 
     [Fact]
+    [Trait("suite", "local")]
     public void Messages_are_laid_out_as_the_kernels_header_says()
     {
         using var scratch = new ScratchFile(0);

@@ -4,6 +4,7 @@ using OvirtSpm.SpmNode.Linux;
 namespace OvirtSpm.SpmNode.Tests.Linux;
 
 /// What lies on what; device-mapper as an imitation of sysfs, loop devices as the kernel has them (Interop).
+[Trait("suite", "local")]
 public sealed class DeviceStackTests : IDisposable
 {
     readonly string root = Directory.CreateTempSubdirectory("spm-sysfs-").FullName;

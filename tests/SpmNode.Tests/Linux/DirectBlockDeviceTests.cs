@@ -20,6 +20,7 @@ public class DirectBlockDeviceTests
     [Theory]
     [InlineData(512)]
     [InlineData(4096)]
+    [Trait("suite", "local")]
     public async Task What_was_written_is_read_back_from_a_loop_device(int sectorSize)
     {
         using var file = new ScratchFile(8 * MiB);
@@ -30,6 +31,7 @@ public class DirectBlockDeviceTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public void A_block_device_keeps_its_own_sector_size()
     {
         using var file = new ScratchFile(8 * MiB);
@@ -39,6 +41,7 @@ public class DirectBlockDeviceTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public void A_file_system_below_with_larger_sectors_is_told_apart_from_one_without_direct_io()
     {
         Tool.Needs("mkfs.ext4");
@@ -124,6 +127,7 @@ public class DirectBlockDeviceTests
     [Theory]
     [InlineData(512)]
     [InlineData(4096)]
+    [Trait("suite", "local")]
     public async Task A_zeroed_range_of_a_loop_device_reads_as_zeros(int sectorSize)
     {
         using var file = new ScratchFile(8 * MiB);
@@ -240,9 +244,9 @@ public class DirectBlockDeviceTests
         Assert.True(buffer.GetSpan()[..MiB].SequenceEqual(back));
         Assert.Equal(0, device.OutstandingWrites);
         var stored = File.ReadAllBytes(backing);
-        Assert.Equal(back, stored.AsSpan(MiB, MiB));
+        Assert.Equal(MiB, stored.AsSpan(MiB, MiB).CommonPrefixLength(back));
         Assert.Equal(sector, stored.AsSpan(3 * MiB, sectorSize));
-        Assert.All(stored.AsSpan(3 * MiB + sectorSize).ToArray(), value => Assert.Equal(0, value));
+        Assert.Equal(-1, stored.AsSpan(3 * MiB + sectorSize).IndexOfAnyExcept((byte)0));
     }
 
     static async Task ZeroesOnlyItsRange(DeviceLane lane, bool mayPunch)

@@ -53,6 +53,7 @@ public sealed class ImageFileTests : IDisposable
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public async Task A_device_has_changed_when_it_was_written_not_when_it_is_read()
     {
         using var loop = new LoopDevice(scratch, 512);

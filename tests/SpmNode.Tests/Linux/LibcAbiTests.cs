@@ -65,6 +65,7 @@ public class LibcAbiTests
         """;
 
     [Fact]
+    [Trait("suite", "local")]
     public void Structures_and_numbers_are_those_of_the_C_compiler()
     {
         using var scratch = new ScratchFile(0);

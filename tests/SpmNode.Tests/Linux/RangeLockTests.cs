@@ -85,6 +85,7 @@ public class RangeLockTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public void A_stopped_process_keeps_its_lock_and_a_killed_one_loses_it()
     {
         using var file = new ScratchFile(1 << 20);
@@ -92,6 +93,7 @@ public class RangeLockTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public void A_stopped_process_keeps_its_lock_on_a_block_device()
     {
         using var file = new ScratchFile(1 << 20);

@@ -4,6 +4,7 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.SpmNode.Tests.Linux;
 
 /// A volume that is a block device is worked on like one that is a file.
+[Trait("suite", "local")]
 public class VolumeDeviceTests
 {
     const int Block = 4096;

@@ -22,6 +22,7 @@ public sealed class MeshNodeTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public async Task Hosts_with_IPv6_addresses_ask_each_other()
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6, "this machine has no IPv6");

@@ -10,6 +10,7 @@ public sealed partial class AlertTests
     static readonly IReadOnlyList<string> rules = [.. File.ReadAllText(Clone.At("docker/alerts.yml")).Split("- alert: ").Skip(1)];
 
     [Fact]
+    [Trait("suite", "product")]
     public async Task Each_alert_fires_when_it_should_and_is_silent_when_it_should_be()
     {
         var tests = Clone.At("docker/alerts.test.yml");

@@ -72,6 +72,7 @@ public sealed partial class ManualTests
     [Theory]
     [InlineData("zsh")]
     [InlineData("fish")]
+    [Trait("suite", "product")]
     public void Other_shells_can_read_theirs(string shell)
     {
         Tool.Needs(shell);

@@ -1,10 +1,10 @@
 using System.Text.RegularExpressions;
-using OvirtSpm.SpmNode.Tests.Surface;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Packaging;
 
 /// The Debian package is made, and what is in it runs without the SDK.
+[Trait("suite", "product")]
 public sealed partial class PackageTests
 {
     [Fact]

@@ -20,6 +20,7 @@ public sealed class CopyDurabilityTests : IExtentSpace
 
     /// No commit flushes a device without metadata.
     [Fact]
+    [Trait("suite", "local")]
     public async Task The_device_of_a_copy_is_flushed_before_the_copy_is_done()
     {
         Tool.Needs("qemu-storage-daemon");

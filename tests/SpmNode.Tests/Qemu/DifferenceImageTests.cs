@@ -25,7 +25,11 @@ public sealed class DifferenceImageTests
                 runs.Add(new DiskRun(runs.Sum(run => run.Length), blocks * Block, Zero: kind == 0, Same: kind == 1));
             }
             var size = (int)runs.Sum(run => run.Length);
-            var former = Enumerable.Range(0, size).Select(at => (byte)(1 + (at / Block % 100))).ToArray();
+            var former = new byte[size];
+            for (var at = 0; at < size; at += Block)
+            {
+                former.AsSpan(at, Block).Fill((byte)(1 + (at / Block % 100)));
+            }
             var now = former.ToArray();
             foreach (var run in runs.Where(run => !run.Same))
             {
@@ -40,7 +44,8 @@ public sealed class DifferenceImageTests
                 return Task.CompletedTask;
             }, new Progress<double>(), CancellationToken.None).GetAwaiter().GetResult();
 
-            Assert.Equal(now, LaidOver.ReadAsync(former, file.ToArray()).GetAwaiter().GetResult());
+            var laidOver = LaidOver.ReadAsync(former, file.ToArray()).GetAwaiter().GetResult();
+            Assert.Equal((size, size), (laidOver.Length, laidOver.AsSpan().CommonPrefixLength(now)));
             foreach (var run in runs.Where(run => run.Same))
             {
                 var (first, last) = ((run.Start + Qcow2Writer.ClusterBytes - 1) / Qcow2Writer.ClusterBytes, (run.Start + run.Length) / Qcow2Writer.ClusterBytes);
@@ -53,6 +58,7 @@ public sealed class DifferenceImageTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public async Task QEMU_finds_no_fault_in_one_of_a_large_disk_with_changes_far_apart()
     {
         Tool.Needs("qemu-img");

@@ -18,7 +18,7 @@ static partial class NodePage
     /// <summary>As <c>GET /metrics</c> gives them.</summary>
     public static async Task<string> ReadAsync()
     {
-        var state = Directory.CreateTempSubdirectory("spm-metrics-").FullName;
+        var state = Directory.CreateTempSubdirectory("spm-").FullName;
         try
         {
             await using (var file = File.Create(Path.Combine(state, "lun")))
@@ -32,7 +32,9 @@ static partial class NodePage
             using var metrics = new NodeMetrics(meter);
             // The node joins its parts to the meter: a part that is new has its metrics here without being named above.
             NodeComposition.CreateNode(
-                new NodeOptions { HostId = 1, Name = "n", State = state, Sleep = "none" }, domain, parts => VolumeGroupParts.Create(parts, domain), new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80")), metrics, new ListLogger(), out _, out _, page);
+                new NodeOptions { HostId = 1, Name = "n", State = state, RunDirectory = state, Sleep = "none" },
+                domain, parts => VolumeGroupParts.Create(parts, domain), new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80")),
+                    metrics, new ListLogger(), out _, out _, page);
             metrics.Readings = () => new NodeReadings(
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
                 Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0);

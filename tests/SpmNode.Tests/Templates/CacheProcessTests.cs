@@ -8,6 +8,7 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.SpmNode.Tests.Templates;
 
 /// The process that serves a template, judged by QEMU's tools, and killed.
+[Trait("suite", "local")]
 public sealed partial class CacheProcessTests : IAsyncDisposable
 {
     readonly ScratchFile scratch = new(0);

@@ -14,6 +14,7 @@ public sealed class DiskTemplateTests
     [InlineData("qcow2", "qcow2")]
     [InlineData("vhd", "vpc")]
     [InlineData("vmdk", "vmdk")]
+    [Trait("suite", "local")]
     public async Task A_file_of_every_format_becomes_the_same_disk_with_its_holes(string format, string driver)
     {
         Tool.Needs("qemu-img");
@@ -31,6 +32,7 @@ public sealed class DiskTemplateTests
     [InlineData("raw", "", false)]
     [InlineData("raw", "raw", true)]
     [InlineData("qcow2", "qcow2", true)]
+    [Trait("suite", "local")]
     public async Task An_NBD_export_is_read_over_its_socket_and_over_TCP_also_when_it_holds_an_image(string made, string declared, bool overTcp)
     {
         Tool.Needs("qemu-img");
@@ -74,6 +76,7 @@ public sealed class DiskTemplateTests
     [InlineData("nbd+unix:///other?socket={1}", "raw", RefusalCode.Unavailable, "refuses export 'other'")]
     [InlineData("nbd+unix:///disk?socket={1}", "vmdk", RefusalCode.Conflict, "cannot be read as vmdk")]
     [InlineData("nbd://127.0.0.1:{2}/disk", "raw", RefusalCode.Unavailable, "could not be read to its end")]
+    [Trait("suite", "local")]
     public async Task What_is_not_there_or_not_what_was_declared_is_refused_by_its_address(string address, string format, RefusalCode code, string why)
     {
         Tool.Needs("qemu-img");
@@ -91,6 +94,7 @@ public sealed class DiskTemplateTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public async Task A_file_that_is_written_while_it_is_copied_is_refused()
     {
         await using var folder = new TemplateFolder();
@@ -103,6 +107,7 @@ public sealed class DiskTemplateTests
     [Theory]
     [InlineData(10)]
     [InlineData(1 << 20)]
+    [Trait("suite", "local")]
     public async Task Cancelled_it_does_not_wait_for_a_server_that_says_nothing(long saidBytes)
     {
         await using var folder = new TemplateFolder();

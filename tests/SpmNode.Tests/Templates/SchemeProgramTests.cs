@@ -3,6 +3,7 @@ using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Templates;
 
+[Trait("suite", "local")]
 public sealed class SchemeProgramTests
 {
     const UnixFileMode Executable = (UnixFileMode)0b111_101_101;

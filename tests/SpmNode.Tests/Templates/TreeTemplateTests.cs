@@ -18,6 +18,7 @@ public sealed class TreeTemplateTests
     [InlineData("posix", "gzip")]
     [InlineData("gnu", "xz")]
     [InlineData("posix", "zstd")]
+    [Trait("suite", "local")]
     public async Task A_tree_arrives_with_owners_links_rights_and_attributes(string format, string? packer)
     {
         await using var folder = Folder();
@@ -66,6 +67,7 @@ public sealed class TreeTemplateTests
 
     [Theory]
     [MemberData(nameof(Bad), DisableDiscoveryEnumeration = true)]
+    [Trait("suite", "local")]
     public async Task An_archive_with_files_that_no_tree_has_is_refused_before_tar_hears_of_them(string name, string why, TarEntry[] entries)
     {
         await using var folder = Folder();
@@ -79,6 +81,7 @@ public sealed class TreeTemplateTests
 
     /// Inside of the container it means the container's own directory, outside of it the host's.
     [Fact]
+    [Trait("suite", "local")]
     public async Task Nothing_is_written_through_a_link_that_means_the_container_s_own_root()
     {
         await using var folder = Folder();
@@ -89,6 +92,7 @@ public sealed class TreeTemplateTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public async Task Devices_come_when_they_are_allowed()
     {
         await using var folder = Folder();
@@ -112,6 +116,7 @@ public sealed class TreeTemplateTests
     [InlineData("mkdir -p tree/bin; touch tree/bin/sh; tar -cf bad tree", "'tar -C tree -c .'")]
     [InlineData(": > bad", "is empty")]
     [InlineData("mkdir bin; truncate -s 1M bin/sh; echo x >> bin/sh; tar -S --format=gnu -cf bad bin", "--format=pax")]
+    [Trait("suite", "local")]
     public async Task What_is_no_root_file_system_or_only_a_part_of_one_is_refused(string make, string why)
     {
         await using var folder = Folder();
@@ -124,6 +129,7 @@ public sealed class TreeTemplateTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
     public async Task Sparse_files_and_long_names_of_the_newer_format_arrive()
     {
         await using var folder = Folder();
@@ -168,6 +174,7 @@ public sealed class TreeTemplateTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("suite", "local")]
     public async Task Cancelled_in_the_middle_it_leaves_no_program(bool isPacked)
     {
         await using var folder = Folder();

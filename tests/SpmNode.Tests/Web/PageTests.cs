@@ -9,6 +9,7 @@ using static Microsoft.Playwright.Assertions;
 namespace OvirtSpm.SpmNode.Tests.Web;
 
 /// <summary>The page as people see and use it, in a real browser.</summary>
+[Trait("suite", "product")]
 public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
 {
     readonly PagePool pool = new();

@@ -20,7 +20,7 @@ sealed class FaultRun(int nodeCount, int seed, TimeSpan duration, Action<string>
         using var holds = new HoldList(cluster.Lun, nodeCount);
         SupervisedNode[] nodes = [.. Enumerable.Range(1, nodeCount).Select(id => new SupervisedNode(cluster, id, holds.Of(id)))];
         await Task.WhenAll(nodes.Select(node => node.StartAsync()));
-        await NodeCluster.WaitAsync(Recovery, "an SPM leads", async () => await LeaderAsync(nodes) is not null);
+        await NodeCluster.WaitAsync("an SPM leads", async () => await LeaderAsync(nodes) is not null);
 
         using var stopClients = new CancellationTokenSource();
         using var giveUp = new CancellationTokenSource();
@@ -34,7 +34,7 @@ sealed class FaultRun(int nodeCount, int seed, TimeSpan duration, Action<string>
         {
             await DisturbAsync(nodes, holds.CanHold ? observer : null);
             var before = ledger.Acknowledged;
-            await NodeCluster.WaitAsync(Recovery, "every node is up, and clients are answered again", async () =>
+            await NodeCluster.WaitAsync("every node is up, and clients are answered again", async () =>
                 ledger.Acknowledged > before + 20 && (await Task.WhenAll(nodes.Select(IsUpAsync))).All(up => up));
             await stopClients.CancelAsync();
             // Each client has one request that it asks until it is answered.
@@ -73,7 +73,8 @@ sealed class FaultRun(int nodeCount, int seed, TimeSpan duration, Action<string>
             var target = fault.Leader && await LeaderAsync(nodes) is { } leader ? leader : nodes[fault.Index];
             if (faults.Values.Sum() == 0)
             {
-                await NodeCluster.WaitAsync(Recovery, "an SPM says so", async () => (target = await LeaderAsync(nodes) ?? target) is var found && await LeaderAsync(nodes) == found);
+                await NodeCluster.WaitAsync("an SPM says so", async () =>
+                    (target = await LeaderAsync(nodes) ?? target) is var found && await LeaderAsync(nodes) == found);
             }
             faults[fault.Kind]++;
             acting.Add(fault.Kind switch

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Interop.Cli;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Demo;
 using OvirtSpm.SpmNode.Processes;
@@ -150,7 +151,7 @@ sealed class SupervisedNode(NodeCluster cluster, int hostId, WriteHold? hold = n
     {
         Directory.CreateDirectory(cluster.StateOf(hostId));
         File.Delete(UrlFile);
-        process = await cluster.Children.StartAsync($"host{hostId}", NodeCluster.Program, cluster.Arguments(hostId));
+        process = await cluster.Children.StartAsync($"host{hostId}", CliSpm.Program, cluster.Arguments(hostId));
         Starts++;
     }
 

@@ -8,11 +8,10 @@ namespace OvirtSpm.Interop.Nodes.Walk;
 /// <summary>Stock tools say what is there; it must be what was acknowledged.</summary>
 static class WalkCheck
 {
-    static readonly TimeSpan Recovery = TimeSpan.FromMinutes(2);
 
     public static async Task RunAsync(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes, VolumeWalk walk)
     {
-        await NodeCluster.WaitAsync(Recovery, "an SPM leads, and no operation is open (C8)", async () =>
+        await NodeCluster.WaitAsync("an SPM leads, and no operation is open (C8)", async () =>
         {
             foreach (var node in nodes)
             {

@@ -8,6 +8,7 @@ using OvirtSpm.Volumes.Foreign;
 namespace OvirtSpm.SpmNode.Tests.Linux.Btrfs;
 
 /// <summary>On a real btrfs, whose way to write a disk in place these copies rely on.</summary>
+[Trait("suite", "local")]
 public sealed class IncrementalExportTests
 {
     const int MiB = 1 << 20, DiskBytes = 24 * MiB;

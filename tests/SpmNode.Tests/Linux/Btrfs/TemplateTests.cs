@@ -4,6 +4,7 @@ using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.SpmNode.Tests.Linux.Btrfs;
 
+[Trait("suite", "local")]
 public sealed class TemplateTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux.Rings;
 
+[Trait("suite", "local")]
 public class RingAbiTests
 {
     static readonly string[] headers = ["stdio", "stddef", "errno", "fcntl", "poll", "sys/eventfd", "sys/mman", "sys/socket", "sys/syscall", "linux/aio_abi", "linux/io_uring"];

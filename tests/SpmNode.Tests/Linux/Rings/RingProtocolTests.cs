@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Linux.Rings;
 namespace OvirtSpm.SpmNode.Tests.Linux.Rings;
 
 /// <summary>All that holds of a connection holds with a ring.</summary>
+[Trait("suite", "local")]
 public class RingProtocolTests : NbdProtocolTests
 {
     public RingProtocolTests() => Assert.SkipWhen(Ring.WhyNot() is not null, "io_uring: this kernel or container refuses it");

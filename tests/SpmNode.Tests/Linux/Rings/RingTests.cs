@@ -5,6 +5,7 @@ using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux.Rings;
 
+[Trait("suite", "local")]
 public sealed class RingTests : IDisposable
 {
     static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

@@ -17,6 +17,7 @@ public class NbdNetlinkTests
         """;
 
     [Fact]
+    [Trait("suite", "local")]
     public void Numbers_are_those_of_the_kernels_header()
     {
         using var scratch = new ScratchFile(0);

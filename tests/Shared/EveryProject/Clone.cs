@@ -1,4 +1,4 @@
-namespace OvirtSpm.SpmNode.Tests.Surface;
+namespace OvirtSpm.Tests.Shared;
 
 /// <summary>The repository in which the tests run.</summary>
 static class Clone

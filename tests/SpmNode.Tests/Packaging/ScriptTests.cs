@@ -1,0 +1,68 @@
+using OvirtSpm.Tests.Doubles;
+
+namespace OvirtSpm.SpmNode.Tests.Packaging;
+
+/// <summary>The repository's shell scripts, and how <c>./spm test</c> selects suites.</summary>
+public sealed class ScriptTests
+{
+    /// <summary>shellcheck has findings in these. Every other script must pass, and so must every new one.</summary>
+    static readonly string[] Unchecked =
+    [
+        "tests/Interop/Guest/database.sh", "tests/Interop/Guest/linux.sh",
+        "tests/Lab/Boot/agent.sh", "tests/Lab/Boot/guest.sh", "tests/Lab/Boot/init.sh",
+    ];
+
+    [Fact]
+    [Trait("suite", "product")]
+    public void Shellcheck_finds_nothing()
+    {
+        Tool.Needs("shellcheck");
+        const string Find = """
+            grep -rlIE --exclude-dir={.git,.build,bin,obj} --exclude='*.cs' --exclude='*.md' '^#(!.*[/ ](ba)?sh$| shellcheck shell=)' .
+            find . -name '*.sh' -not -path './.build/*'
+            """;
+        var scripts = Shell(Find).Select(path => path[2..]).Distinct().ToList();
+        Assert.Superset(new HashSet<string>(["spm", ".ci/run", "tests/run.sh", .. Unchecked]), scripts.ToHashSet());
+
+        var (code, findings, errors) = Tool.Try("env", ["-C", Clone.Root, "shellcheck", "-x", .. scripts.Except(Unchecked)]);
+        Assert.True(code == 0, findings + errors);
+    }
+
+    [Theory]
+    [InlineData("docs/volumes.md", "")]
+    [InlineData("docker/alerts.yml", "product")]
+    [InlineData("src/Monitor/Guests/GuestWatch.cs", "guests lab-block")]
+    [InlineData("tests/Lab/IscsiTests.cs", "lab-paths")]
+    [InlineData("tests/Interop/SmokeTests.cs", "")]
+    [InlineData("tests/SanlockInterop/Sanlock.cs", "sanlock")]
+    public void A_changed_path_selects_its_suites(string path, string suites) =>
+        Assert.Equal(suites, string.Join(' ', SuitesFor(path).Order()));
+
+    [Theory]
+    [InlineData("src/Contracts/Refusal.cs")]
+    [InlineData("src/AProjectOfTomorrow/New.cs")]
+    [InlineData("Directory.Build.props")]
+    [InlineData("tests/Doubles/Tool.cs")]
+    public void A_path_that_no_suite_names_selects_all(string path) =>
+        Assert.Equal(Shell("./spm test --all --list").Skip(1), SuitesFor(path));
+
+    [Fact]
+    public void The_default_tier_lists_every_test_project()
+    {
+        var projects = Shell("source tests/suites.sh; printf '%s\\n' ${projects_of[default]}");
+        Assert.Equal(Shell("basename -s .csproj tests/*/*.csproj").Order(), projects.Order());
+    }
+
+    [Theory]
+    [InlineData("", "default")]
+    [InlineData("sim cli", "cli sim")]
+    [InlineData("SanlockInterop", "default sanlock")]
+    [InlineData("soak sim", "sim")]
+    public void Arguments_select_suites(string arguments, string suites) =>
+        Assert.Equal(suites, string.Join(' ', Shell($"./spm test --list {arguments}").Order()));
+
+    static string[] SuitesFor(string path) => Shell($"source tests/suites.sh; suites_for {path}");
+
+    static string[] Shell(string script) =>
+        Tool.Run("env", "-C", Clone.Root, $"root={Clone.Root}", "bash", "-c", script).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+}
