@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using OvirtSpm.SpmNode.Api;
 
@@ -16,8 +15,8 @@ static class MemberConnection
     /// <param name="isOpen">This node answers plain HTTP from everywhere.</param>
     public static SocketsHttpHandler CreateHandler(IMembers members, bool isOpen = false) => new()
     {
-        // The handshake counts, too: guests wait, and a node that stands still has a kernel that answers.
-        ConnectTimeout = NodeSocket.AnswerLimit, UseProxy = false, AllowAutoRedirect = false,
+        // The first handshake of a busy host takes seconds. What a guest waits for has a shorter limit of its own.
+        ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false,
         // An extend must not pay for a handshake.
         PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, PooledConnectionLifetime = Timeout.InfiniteTimeSpan,
         ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen || asked.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps, asked.DnsEndPoint, stop),
@@ -41,15 +40,13 @@ static class MemberConnection
         {
             throw new IOException("the host there has no key on the LUN, as with an older version, and plain HTTP is for nodes with --insecure-listen");
         }
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var stream = await NodeSocket.ConnectAsync(host, stop);
+        if (!isTls)
+        {
+            return stream;
+        }
         try
         {
-            await socket.ConnectAsync(host, stop);
-            var stream = new NetworkStream(socket, ownsSocket: true);
-            if (!isTls)
-            {
-                return stream;
-            }
             var tls = new SslStream(stream, leaveInnerStreamOpen: false);
             await tls.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
@@ -64,7 +61,7 @@ static class MemberConnection
         }
         catch
         {
-            socket.Dispose();
+            await stream.DisposeAsync();
             throw;
         }
     }

@@ -21,19 +21,18 @@ sealed class NodeCalls : IDisposable
     readonly ResiliencePipeline retry;
     readonly SpmSilence? known;
     readonly bool isStrange;
-    readonly TimeSpan readyLimit;
 
     /// <param name="known">For a node that is asked because it is the SPM: what another one says of it.</param>
     public NodeCalls(Uri node, TimeSpan timeout, HttpMessageHandler? handler, SpmSilence? known, bool isStrange = false)
     {
         (this.known, this.isStrange) = (known, isStrange);
         Node = node;
-        readyLimit = handler is MemberHandler ? NodeSocket.AnswerLimit : NodeSocket.ReadyLimit;
         var isLocal = node.Scheme == LocalSocket.Scheme;
         // No proxy: guests wait for these answers, and a proxy of the environment knows nothing of the hosts' own network.
         http = new HttpClient(handler ?? new SocketsHttpHandler
         {
-            PooledConnectionLifetime = TimeSpan.FromMinutes(2), ConnectTimeout = readyLimit, UseProxy = false, AllowAutoRedirect = false,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(2), ConnectTimeout = NodeSocket.ReadyLimit,
+            UseProxy = false, AllowAutoRedirect = false,
             ConnectCallback = (asked, stop) => isLocal ? LocalSocket.ConnectAsync(node.LocalPath, asked.DnsEndPoint, stop) : NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
         })
         {
@@ -91,7 +90,7 @@ sealed class NodeCalls : IDisposable
         }
         catch (TaskCanceledException) when (Stopwatch.GetElapsedTime(started) < http.Timeout)
         {
-            throw await NoConnectionAsync(spm, readyLimit);
+            throw await NoConnectionAsync(spm, NodeSocket.ReadyLimit);
         }
         catch (TaskCanceledException)
         {

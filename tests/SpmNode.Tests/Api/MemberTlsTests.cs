@@ -41,6 +41,26 @@ public sealed class MemberTlsTests : IAsyncDisposable
         Assert.Single(spm.Extends);
     }
 
+    /// The first extend of a host that had just joined failed on a busy machine: the SPM "took no connection within 2 s".
+    [Fact]
+    public async Task A_host_waits_for_a_slow_handshake()
+    {
+        var url = await ServeAsync(spm, hostb);
+        using var busy = new TcpListener(IPAddress.Loopback, 0);
+        busy.Start();
+        hosta.Addresses[((IPEndPoint)busy.LocalEndpoint).Port] = hostb;
+        await using var asking = new HttpClusterTransport(Hang.Limit, members: hosta);
+        var extending = asking.ExtendAsync($"http://{busy.LocalEndpoint}", new(1, 1, 1, 1) { Volume = "v" }, default);
+
+        using var near = await busy.AcceptTcpClientAsync();
+        await Task.Delay(NodeSocket.AnswerLimit * 1.5);
+        using var far = new TcpClient();
+        await far.ConnectAsync(IPAddress.Loopback, new Uri(url).Port);
+        await Task.WhenAny(extending, near.GetStream().CopyToAsync(far.GetStream()), far.GetStream().CopyToAsync(near.GetStream()));
+
+        Assert.Equal(1, (await extending).AllocatedBytes);
+    }
+
     /// The port of a host that is off may be another one's: neither its answers nor its questions are believed.
     [Fact]
     public async Task A_host_with_another_key_at_an_address_is_not_asked()
