@@ -52,17 +52,18 @@ sealed class Access(ICallers callers, IMembers? members = null, IPeople? people 
     public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Asking>()?.Known;
 
     /// <summary>Asked of the LUN's keys with every request: a host that was declared dead has no say on a connection that it kept.</summary>
-    Task AskMemberAsync(Role least, HttpContext context, RequestDelegate next)
+    async Task AskMemberAsync(Role least, HttpContext context, RequestDelegate next)
     {
-        if (members?.Find(context.Connection.ClientCertificate!) is not { } host)
+        if (members is null || await members.FindAsync(context.Connection.ClientCertificate!) is not { } host)
         {
-            return Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "the key that was shown is that of no host of this pool.");
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "the key that was shown is that of no host of this pool.");
+            return;
         }
         var named = context.Request.Headers[CallerHeader];
         var caller = named.Count == 0 ? new Caller(Role.Member, $"host id {host}")
             // A role that this version does not know is none.
             : Caller.Of(named.ToString()) is { } person ? person with { Who = $"{person.Who}, through host id {host}" } : new Caller(Role.None, $"somebody, through host id {host},");
-        return LetInAsync(caller, least, context, next);
+        await LetInAsync(caller, least, context, next);
     }
 
     /// <remarks>Other kinds of authorization are for whatever stands before a node, and were never looked at here.</remarks>

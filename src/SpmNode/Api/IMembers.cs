@@ -9,7 +9,10 @@ interface IMembers
     X509Certificate2 Certificate { get; }
 
     /// <returns>Its host id; null when no host of the pool has this key.</returns>
-    int? Find(X509Certificate2 shown);
+    ValueTask<int?> FindAsync(X509Certificate2 shown);
+
+    /// <summary>Waits until the other hosts can find this host's key. Until then they would refuse its requests.</summary>
+    Task AnnouncedAsync();
 
     /// <summary>The host whose API is at an address shows this.</summary>
     bool IsAt(string host, int port, X509Certificate2 shown);

@@ -4,7 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace OvirtSpm.SpmNode.Api;
@@ -49,19 +51,23 @@ static class MemberDoor
                 ClientCertificateRequired = asked.ClientHelloInfo.ServerName == ServerName,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                 // Only the key counts: neither a clock nor an authority can keep the hosts of a pool apart.
-                RemoteCertificateValidationCallback = (_, key, _, _) => asked.ClientHelloInfo.ServerName != ServerName || IsKnown(key as X509Certificate2, asked.Connection.RemoteEndPoint),
+                // It is checked below, where the lookup can wait for the storage.
+                RemoteCertificateValidationCallback = (_, _, _, _) => true,
             }),
         });
-
-        bool IsKnown(X509Certificate2? key, EndPoint? from)
+        door.Use(next => async connection =>
         {
-            var isKnown = key is not null && members.Find(key) is not null;
-            if (!isKnown)
+            var tls = connection.Features.GetRequiredFeature<ISslStreamFeature>().SslStream;
+            if (tls.TargetHostName != ServerName
+                || tls.RemoteCertificate is X509Certificate2 key && await members.FindAsync(key) is not null)
             {
-                members.Refuse($"{(from as IPEndPoint)?.Address}", answers: false);
+                await next(connection);
             }
-            return isKnown;
-        }
+            else
+            {
+                members.Refuse($"{(connection.RemoteEndPoint as IPEndPoint)?.Address}", answers: false);
+            }
+        });
 
         SslStreamCertificateContext Own()
         {

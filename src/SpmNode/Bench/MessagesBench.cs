@@ -101,9 +101,11 @@ static class MessagesBench
     {
         public X509Certificate2 Certificate => key.Certificate;
 
-        public int? Find(X509Certificate2 shown) => NodeKey.HashOf(shown) == key.Hash ? 1 : null;
+        public ValueTask<int?> FindAsync(X509Certificate2 shown) => new(NodeKey.HashOf(shown) == key.Hash ? 1 : null);
 
-        public bool IsAt(string host, int port, X509Certificate2 shown) => Find(shown) is not null;
+        public Task AnnouncedAsync() => Task.CompletedTask;
+
+        public bool IsAt(string host, int port, X509Certificate2 shown) => NodeKey.HashOf(shown) == key.Hash;
 
         public bool SpeaksTls(string host, int port) => true;
 

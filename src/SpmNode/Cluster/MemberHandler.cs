@@ -9,15 +9,16 @@ sealed class MemberHandler(IMembers members, bool isOpen = false) : HttpMessageH
 {
     volatile Kept? kept;
 
-    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        await members.AnnouncedAsync().WaitAsync(cancellationToken);
         var (shown, now) = (members.Certificate, kept);
         if (now?.Shown != shown)
         {
             // What is under way on the others ends there. Their other ends close them when nothing more comes.
             kept = now = new Kept(shown, new HttpMessageInvoker(MemberConnection.CreateHandler(members, isOpen)));
         }
-        return now.Http.SendAsync(request, cancellationToken);
+        return await now.Http.SendAsync(request, cancellationToken);
     }
 
     protected override void Dispose(bool disposing)

@@ -15,11 +15,20 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
     /// <summary>In the middle of a handshake; storage that takes longer makes the other side ask again.</summary>
     static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(1);
 
+    /// <summary>For waits that block no thread: a lookup of an unknown key, and this host's own record.</summary>
+    static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(5);
+
+    /// <summary>Any stranger can cause a lookup, so lookups share their reads, and those are this far apart.</summary>
+    static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(250);
+
     readonly MemberRecordStore store = new(ground);
     readonly Lock gate = new();
     volatile RecordCopies<MemberRecord>[] known = [];
     Task reading = Task.CompletedTask;
-    long lookedAt = -1_000_000;
+    Task pause = Task.CompletedTask;
+    Task? nextLook;
+    Life? announced;
+    TaskCompletionSource announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Life? Self => membership.IsValid ? new Life(membership.Identity.HostId, membership.Generation) : null;
 
@@ -67,27 +76,37 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
         membership.Keeper?.Hosts.Find(life.Host) is { } seen
         && (seen.Generation > life.Generation || seen.Generation == life.Generation && seen.State is HostState.Dead or HostState.Free);
 
-    /// <returns>The host id whose record names this key.</returns>
-    public int? HostOf(string key) => Knows(key) ? known.Select(copies => copies.Newest).FirstOrDefault(record => record is not null && (record.Key == key || record.NextKey == key))?.Host : null;
-
-    public bool Knows(string key) => IsShown(key) || LookNow() && IsShown(key);
-
-    /// <summary>For somebody who joined a moment ago. Once a second, and one at a time: every stranger who knocks would make this host read.</summary>
-    /// <returns>False when nothing new was read.</returns>
-    bool LookNow()
+    /// <returns>The host id whose record names this key; null if a read that started after this call finds none.</returns>
+    public async ValueTask<int?> HostOfAsync(string key)
     {
-        Task looking;
+        if (HostOf(key) is null)
+        {
+            await LookAsync(WaitLimit);
+        }
+        return HostOf(key);
+    }
+
+    /// <remarks>Blocks a thread that carries messages, so it waits only for a read that can start at once. Akka connects again.</remarks>
+    public bool Knows(string key)
+    {
+        if (HostOf(key) is null)
+        {
+            var startsAtOnce = pause.IsCompleted && reading.IsCompleted;
+            LookAsync(startsAtOnce ? LookLimit : TimeSpan.Zero).Wait();
+        }
+        return HostOf(key) is not null;
+    }
+
+    /// <summary>Reads the records if no host is known at this address.</summary>
+    public Task LookForAsync(string host, int port) => At(host, port) is null ? LookAsync(LookLimit) : Task.CompletedTask;
+
+    /// <summary>Waits until the others can find this host's key: its record follows a moment after each join.</summary>
+    public Task AnnouncedAsync()
+    {
         lock (gate)
         {
-            if (!reading.IsCompleted || Environment.TickCount64 - lookedAt < LookLimit.TotalMilliseconds)
-            {
-                return false;
-            }
-            lookedAt = Environment.TickCount64;
-            looking = reading = ReadAsync(SpmLayout.Hosts);
+            return Self is not { } self || self == announced ? Task.CompletedTask : Task.WhenAny(announcement.Task, Task.Delay(WaitLimit));
         }
-        // Its failure is no answer: whoever asked asks again.
-        return Task.WhenAny(looking, Task.Delay(LookLimit)).GetAwaiter().GetResult() == looking && looking.IsCompletedSuccessfully;
     }
 
     /// <summary>Reads what hosts say, unless storage still owes the answer to the last time.</summary>
@@ -117,8 +136,47 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
     {
         if (Self is { } self)
         {
-            await membership.PublishMemberAsync(sequence => new MemberRecord(
+            MemberRecord? written = null;
+            await membership.PublishMemberAsync(sequence => written = new MemberRecord(
                 ground.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached, NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded));
+            if (written is not null)
+            {
+                lock (gate)
+                {
+                    announced = self;
+                    announcement.SetResult();
+                    announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                }
+            }
+        }
+    }
+
+    /// <summary>Reads the records of all host ids, for a host that has just joined. Never fails: the host then stays unknown.</summary>
+    /// <remarks>A read that is already running does not count: it may have passed the record before that was written.</remarks>
+    Task LookAsync(TimeSpan limit)
+    {
+        lock (gate)
+        {
+            return Task.WhenAny(nextLook ??= NextLookAsync(), Task.Delay(limit));
+        }
+    }
+
+    async Task NextLookAsync()
+    {
+        await pause.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        for (var isOurs = false; !isOurs;)
+        {
+            Task running;
+            lock (gate)
+            {
+                isOurs = reading.IsCompleted;
+                if (isOurs)
+                {
+                    (nextLook, pause, reading) = (null, Task.Delay(LookPause), ReadAsync(SpmLayout.Hosts));
+                }
+                running = reading;
+            }
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -131,6 +189,7 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
     }
 
     /// <summary>Of whatever life: a host keeps its key. One that is dead or has left shows nothing.</summary>
-    bool IsShown(string key) => known.Any(copies =>
-        copies.Newest is { IsClosed: false } record && (record.Key == key || record.NextKey == key) && !IsOver(new Life(record.Host, record.Generation)));
+    int? HostOf(string key) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
+        record is { IsClosed: false } && (record.Key == key || record.NextKey == key)
+        && !IsOver(new Life(record.Host, record.Generation)))?.Host;
 }

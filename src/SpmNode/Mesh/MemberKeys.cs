@@ -9,7 +9,9 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 {
     public X509Certificate2 Certificate => own.Certificate;
 
-    public int? Find(X509Certificate2 shown) => directory.HostOf(NodeKey.HashOf(shown));
+    public ValueTask<int?> FindAsync(X509Certificate2 shown) => directory.HostOfAsync(NodeKey.HashOf(shown));
+
+    public Task AnnouncedAsync() => directory.AnnouncedAsync();
 
     public bool IsAt(string host, int port, X509Certificate2 shown) =>
         directory.At(host, port) is { } there && NodeKey.HashOf(shown) is var key && (there.Key == key || there.NextKey == key);
@@ -18,18 +20,5 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 
     public void Refuse(string at, bool answers) => refused(at, answers);
 
-    public async Task LookForAsync(string host, int port)
-    {
-        if (directory.At(host, port) is null)
-        {
-            try
-            {
-                await directory.RefreshAsync();
-            }
-            catch (IOException)
-            {
-                // It stays unknown.
-            }
-        }
-    }
+    public Task LookForAsync(string host, int port) => directory.LookForAsync(host, port);
 }

@@ -14,7 +14,9 @@ sealed class ScriptedMembers(NodeKey own) : IMembers
 
     public X509Certificate2 Certificate => own.Certificate;
 
-    public int? Find(X509Certificate2 shown) => Known.TryGetValue(NodeKey.HashOf(shown), out var host) ? host : null;
+    public ValueTask<int?> FindAsync(X509Certificate2 shown) => new(Known.TryGetValue(NodeKey.HashOf(shown), out var host) ? host : null);
+
+    public Task AnnouncedAsync() => Task.CompletedTask;
 
     public bool IsAt(string host, int port, X509Certificate2 shown) => NodeKey.HashOf(shown) == NodeKey.HashOf(Addresses[port].Certificate);
 

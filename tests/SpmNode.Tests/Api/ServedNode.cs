@@ -1,21 +1,20 @@
-using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using OvirtSpm.SpmNode.Api;
+using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 
 /// <summary>The real API server on a loopback port of its own.</summary>
 sealed class ServedNode : IAsyncDisposable
 {
-    readonly Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    readonly Socket listener;
     readonly WebApplication app;
 
-    ServedNode(INodeService node, ApiDoors? doors)
+    ServedNode(INodeService node, ApiDoors? doors, Socket listener)
     {
-        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        listener.Listen();
+        this.listener = listener;
         Url = $"http://{listener.LocalEndPoint}";
         app = ApiServer.Build(listener, node, doors: doors);
     }
@@ -25,9 +24,9 @@ sealed class ServedNode : IAsyncDisposable
     /// <summary>What its settings come from.</summary>
     public IEnumerable<IConfigurationProvider> Settings => ((IConfigurationRoot)app.Configuration).Providers;
 
-    public static async Task<ServedNode> StartAsync(INodeService node, ApiDoors? doors = null)
+    public static async Task<ServedNode> StartAsync(INodeService node, ApiDoors? doors = null, Socket? listener = null)
     {
-        var served = new ServedNode(node, doors);
+        var served = new ServedNode(node, doors, listener ?? NodeHost.Listen("127.0.0.1:0"));
         await served.app.StartAsync();
         return served;
     }

@@ -1,0 +1,115 @@
+using OvirtSpm.BlockDomain;
+using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.SpmNode.Api;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.SpmNode.Tests.Api;
+using OvirtSpm.Tests.Doubles;
+
+namespace OvirtSpm.SpmNode.Tests.Mesh;
+
+/// <summary>A host that has just joined sends its first request over TLS to an SPM that does not know its key yet.</summary>
+public sealed class NewMemberTests : IAsyncLifetime
+{
+    readonly DirectoryInfo state = Directory.CreateTempSubdirectory("spm-keys-");
+    readonly ManualClock clock = new();
+    readonly ScriptedNode node = new();
+    MemoryLun lun = null!;
+    Host spm = null!, joiner = null!;
+    ServedNode served = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        lun = await TestDomain.LunAsync();
+        var listener = NodeHost.Listen("127.0.0.1:0");
+        spm = await JoinAsync(lun, 1, $"http://{listener.LocalEndPoint}");
+        served = await ServedNode.StartAsync(node, new ApiDoors(members: spm.Keys), listener);
+        await spm.PublishAsync();
+        joiner = await JoinAsync(lun.OpenAgain(), 2, "http://127.0.0.1:1");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await served.DisposeAsync();
+        state.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task It_is_served_although_the_SPM_has_just_read_the_keys()
+    {
+        await joiner.Directory.LookForAsync("127.0.0.1", new Uri(served.Url).Port);
+        Assert.Null(await spm.Keys.FindAsync(joiner.Key.Certificate));
+        await joiner.PublishAsync();
+
+        Assert.Equal(2, await spm.Keys.FindAsync(joiner.Key.Certificate));
+        await ExtendAsync();
+    }
+
+    [Fact]
+    public async Task It_is_served_although_a_read_that_missed_its_key_is_still_running()
+    {
+        var (storage, reads) = (new TaskCompletionSource(), 0);
+        // Of the two copies of the records, the second read is the one that hangs: both have missed the key then.
+        lun.BeforeRead = _ => lun.Reads = Interlocked.Increment(ref reads) == 2 ? storage.Task : Task.CompletedTask;
+        var stale = spm.Keys.FindAsync(NodeKey.Open(Path.Combine(state.FullName, "stranger"), Guid.Empty).Certificate);
+        await AsyncWait.UntilAsync(() => lun.Reads == storage.Task);
+        await joiner.PublishAsync();
+
+        var finding = spm.Keys.FindAsync(joiner.Key.Certificate);
+        storage.SetResult();
+
+        Assert.Null(await stale);
+        Assert.Equal(2, await finding);
+        await ExtendAsync();
+    }
+
+    [Fact]
+    public async Task Its_request_waits_until_its_own_key_is_on_the_LUN()
+    {
+        var announced = joiner.Keys.AnnouncedAsync();
+        var extending = ExtendAsync();
+        Assert.False(announced.IsCompleted);
+        Assert.Null(await spm.Keys.FindAsync(joiner.Key.Certificate));
+        Assert.Null(await spm.Keys.FindAsync(joiner.Key.Certificate));
+
+        await joiner.PublishAsync();
+
+        await extending;
+        Assert.True(joiner.Keys.AnnouncedAsync().IsCompleted);
+    }
+
+    [Fact]
+    public async Task Lookups_of_an_unknown_key_share_their_reads()
+    {
+        var (storage, reads) = (new TaskCompletionSource(), 0);
+        (lun.Reads, lun.BeforeRead) = (storage.Task, _ => Interlocked.Increment(ref reads));
+        var lookups = Enumerable.Range(0, 1000).Select(_ => spm.Directory.HostOfAsync("unknown").AsTask()).ToList();
+        storage.SetResult();
+
+        Assert.All(await Task.WhenAll(lookups), host => Assert.Null(host));
+        // The first lookup's and one for all that came later, each of two copies.
+        Assert.InRange(reads, 2, 4);
+    }
+
+    async Task ExtendAsync()
+    {
+        await using var transport = new HttpClusterTransport(Hang.Limit, members: joiner.Keys);
+        await transport.ExtendAsync(served.Url, new(1, 1, 1, 1) { Volume = "v" }, default);
+        Assert.Single(node.Extends);
+    }
+
+    async Task<Host> JoinAsync(MemoryLun opening, int id, string url)
+    {
+        var (domain, machine) = (await PoolDomain.OpenAsync(opening), TestDomain.ThisMachine);
+        var identity = new HostIdentity(id, $"h{id}", $"/{id}", machine.MachineId, machine.BootId, url, "test");
+        var member = await clock.JoinAsync(domain, identity);
+        var (directory, key) = (new MemberDirectory(domain, member, () => null), NodeKey.Open($"{state.FullName}/{id}", Guid.Empty));
+        return new Host(directory, key, new MemberKeys(key, directory, (_, _) => { }));
+    }
+
+    sealed record Host(MemberDirectory Directory, NodeKey Key, MemberKeys Keys)
+    {
+        public Task PublishAsync() => Directory.PublishAsync(Key.Hash, "", 0, 0);
+    }
+}
