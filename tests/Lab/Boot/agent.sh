@@ -4,6 +4,8 @@ share=$1
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 # QEMU translates all code that .NET compiles, and flushes its caches whenever that code is mapped a second time for writing.
 export DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCounting=0 DOTNET_EnableDiagnostics=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+# With one CPU the thread pool has one thread. Under emulation it compiles for longer than a lease lasts, with the renewal behind it.
+export DOTNET_ThreadPool_ForceMinWorkerThreads=10
 [ -d /run/lab/dotnet ] && export DOTNET_ROOT=/run/lab/dotnet
 for port in /sys/class/virtio-ports/vport*; do
     [ "$(cat "$port/name")" = lab ] && exec 3<>"/dev/${port##*/}"
