@@ -61,8 +61,8 @@ public static class SpmCommand
     internal static async Task<int> RunAsync(string[] arguments, TimeSpan? afterSignal, CancellationToken stop)
     {
         var parsed = Create(arguments is [var first, ..] ? first : "").Parse(arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
-        Failures.Begin(parsed.CommandResult.Children.OfType<OptionResult>().Any(option => option is { Implicit: false,
-            Option.Name: "--json" }));
+        var options = parsed.CommandResult.Children.OfType<OptionResult>();
+        Failures.Begin(json: options.Any(option => option is { Implicit: false, Option.Name: "--json" }));
         if (parsed.Errors.Count > 0)
         {
             return UsageErrors.Tell(parsed);

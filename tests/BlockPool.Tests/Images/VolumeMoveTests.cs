@@ -39,6 +39,7 @@ public sealed class VolumeMoveTests
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
+    [Trait("suite", "sim")]
     public async Task Wherever_it_dies_the_volume_is_whole_in_one_place_usable_in_at_most_one_and_asking_again_ends_the_move(bool sourceDies, bool targetDies)
     {
         static void Count(TestTerm term, bool dies, Func<Task> before) => term.Lun.BeforeWrite = dies ? (_, _) => before() : null;

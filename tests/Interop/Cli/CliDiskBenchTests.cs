@@ -26,7 +26,7 @@ public sealed class CliDiskBenchTests
     static async Task<T> BenchAsync<T>(params string[] options)
     {
         DemoTools.Need("fio", "qemu-nbd");
-        return JsonSerializer.Deserialize<T>(await HostTool.RunAsync("ovirt-spm", CliSpm.Program, ["bench", "disk", "--json",
-            .. options]), WireJson.Options)!;
+        var printed = await HostTool.RunAsync("ovirt-spm", CliSpm.Program, ["bench", "disk", "--json", .. options]);
+        return JsonSerializer.Deserialize<T>(printed, WireJson.Options)!;
     }
 }

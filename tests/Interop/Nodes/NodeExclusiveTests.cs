@@ -21,8 +21,7 @@ public sealed class NodeExclusiveTests
         holder.Freeze();
         plain.Freeze();
         // 8 T after its last renewal; nobody else ends it.
-        await holder.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit,
-            TestContext.Current.CancellationToken);
+        await holder.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
         Assert.False(plain.Process.HasExited, "nothing of a host whose volumes are not exclusive ends at its deadline (R12)");
         plain.Thaw();
 

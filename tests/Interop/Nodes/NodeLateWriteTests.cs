@@ -37,8 +37,7 @@ public sealed class NodeLateWriteTests
 
         var landing = Stopwatch.StartNew();
         hold.LetGo();
-        await spm.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit,
-            TestContext.Current.CancellationToken);
+        await spm.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
         await NodeCluster.WaitAsync("the scrub has counted it", async () => (await next.Client.StatusAsync()).StaleWrites == counted + 1);
         var repaired = await MetadataReader.ReadAsync([lun.Metadata]);
         var acknowledged = await asking; // ends with the process: until then its sockets are open

@@ -36,9 +36,11 @@ public sealed class ApiSocketTests : IDisposable
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite, File.GetUnixFileMode(SocketPath));
         var (node, spm) = (new ScriptedNode(), new ScriptedNode());
         await using var leader = await ServedNode.StartAsync(spm);
-        await using var served = await ServedNode.StartAsync(
-            node, new(new LocalCallers(isOpen: false, isLoopbackOpen: false, hasGroup: false, TimeProvider.System) { OwnerOf = (_, _) =>
-                Stranger }, local: socket.Listener));
+        var callers = new LocalCallers(isOpen: false, isLoopbackOpen: false, hasGroup: false, TimeProvider.System)
+        {
+            OwnerOf = (_, _) => Stranger,
+        };
+        await using var served = await ServedNode.StartAsync(node, new(callers, local: socket.Listener));
         await using var overTcp = new NodeClient(served.Url);
         Assert.Equal(RefusalCode.Denied, (await Assert.ThrowsAsync<Refusal>(() => overTcp.AskAsync(new ListVolumesRequest()))).Code);
 

@@ -5,6 +5,7 @@ using OvirtSpm.SpmNode.Composition;
 namespace OvirtSpm.SpmNode.Tests.Offline;
 
 /// Whoever comes from oVirt must be able to go back: what is added goes away again, and nothing else changes.
+[Trait("suite", "formats")]
 public sealed class ShareAdoptionTests
 {
     static readonly AdoptionOptions Quick = new(IoTimeoutSeconds: 1, WatchdogTimeoutSeconds: 0);

@@ -8,6 +8,7 @@ using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 
+[Trait("suite", "formats")]
 public sealed class DifferenceImageTests
 {
     const int Block = 4096;
@@ -58,7 +59,6 @@ public sealed class DifferenceImageTests
     }
 
     [Fact]
-    [Trait("suite", "local")]
     public async Task QEMU_finds_no_fault_in_one_of_a_large_disk_with_changes_far_apart()
     {
         Tool.Needs("qemu-img");

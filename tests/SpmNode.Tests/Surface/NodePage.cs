@@ -34,7 +34,7 @@ static partial class NodePage
             NodeComposition.CreateNode(
                 new NodeOptions { HostId = 1, Name = "n", State = state, RunDirectory = state, Sleep = "none" },
                 domain, parts => VolumeGroupParts.Create(parts, domain), new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80")),
-                    metrics, new ListLogger(), out _, out _, page);
+                metrics, new ListLogger(), out _, out _, page);
             metrics.Readings = () => new NodeReadings(
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
                 Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0);
