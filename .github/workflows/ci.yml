@@ -35,7 +35,7 @@ jobs:
           dotnet-version: 10.0.x
       - run: dotnet test -c Release
       - id: plan
-        run: echo "suites=$(./spm test --all --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "suites=$(./spm test --all --list | grep -vx default | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   # One job for each suite. At night, and when started by hand, each also runs its part of the soak.
   suite:

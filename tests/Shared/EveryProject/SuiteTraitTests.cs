@@ -14,9 +14,11 @@ public sealed class SuiteTraitTests
             .Select(row => row[0]);
         var tests = assembly.GetTypes().Where(type => !type.IsAbstract).SelectMany(type => type.GetMethods()
             .Where(method => method.IsDefined(typeof(FactAttribute)))
-            .Select(method => (Name: $"{type.Name}.{method.Name}", Suites: SuitesOf(type).Concat(SuitesOf(method)).ToList()))).ToList();
+            .Select(method => (Method: method, Suites: SuitesOf(type).Concat(SuitesOf(method)).ToList()))).ToList();
 
-        Assert.Empty(tests.Where(test => test.Suites.Count > 1).Select(test => test.Name));
+        Assert.Empty(tests.Where(test => test.Suites.Count > 1).Select(test => test.Method.Name));
+        // The soak takes a test's tools from its suite, and `dotnet test` would report one without a suite as skipped.
+        Assert.All(tests.Where(test => test.Suites is []), test => Assert.False(test.Method.GetCustomAttribute<FactAttribute>()!.Explicit));
         Assert.Equal(listed.Order(), tests.SelectMany(test => test.Suites).Distinct().Order());
     }
 

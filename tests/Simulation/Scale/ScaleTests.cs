@@ -13,6 +13,7 @@ public class ScaleTests(ITestOutputHelper output)
 
     /// Every sector is in use, so every host has to read them all; nearly 2 GiB of buffers in this one process.
     [Fact(Explicit = true)]
+    [Trait("suite", "sim")]
     public void A_lockspace_of_2000_hosts_is_renewed_with_no_more_than_sanlock_reads() => Measure(2000, 1.0);
 
     private void Measure(int hosts, double mostOfSanlock)

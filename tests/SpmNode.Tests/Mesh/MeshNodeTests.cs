@@ -49,6 +49,7 @@ public sealed class MeshNodeTests : IAsyncDisposable
 
     /// Takes both cores for half a minute.
     [Fact(Explicit = true)]
+    [Trait("suite", "cluster")]
     public async Task Fifty_hosts_come_together_within_a_minute()
     {
         var hosts = AddHosts(50);
