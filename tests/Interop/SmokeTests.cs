@@ -41,8 +41,7 @@ public sealed class SmokeTests
             await guest.WriteAsync(end + 1, last - end);
             await guest.FlushAsync();
             var next = await NodeCluster.LeaderAsync(others);
-            // The first takeover was from the command that created the volume.
-            Assert.Contains("ended without giving the role back", (await next.TakeoversAsync(2))[1], StringComparison.Ordinal);
+            Assert.Contains("ended without giving the role back", await next.TakeoverFromAsync(spm), StringComparison.Ordinal);
             Assert.True((await next.Client.AskAsync(new GetVolumeRequest($"{volume}"))).AllocatedBytes > grown.AllocatedBytes);
             end = last + 1;
         }

@@ -32,7 +32,7 @@ public sealed partial class NodeMessagesTests
         NodeCluster.Report($"SIGKILL to the next extend by message: {killed.Elapsed.TotalSeconds:0.00} s of at most {NodeCluster.FailoverBound.TotalSeconds} s");
         // Whichever of the two leads, the other one's extends go to it.
         var next = await NodeCluster.LeaderAsync([asking, other]);
-        Assert.Contains("ended without giving the role back", Assert.Single(await next.TakeoversAsync(1)), StringComparison.Ordinal);
+        Assert.Contains("ended without giving the role back", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
         if (next == asking)
         {
             await NodeCluster.HandOverAsync(next.Client);

@@ -67,17 +67,20 @@ sealed class TestNode(NodeCluster cluster, int hostId, ChildProcess process, str
     /// <summary>SIGTERM, and its orderly end.</summary>
     public async Task EndAsync() => Assert.True(await process.EndAsync(Hang.Limit), $"host {hostId} hangs after SIGTERM");
 
-    /// <summary>Why each former SPM stopped leading, oldest first, once the event log has so many takeovers.</summary>
-    public async Task<IReadOnlyList<string>> TakeoversAsync(int count)
+    /// <summary>Why each former SPM stopped leading, oldest first.</summary>
+    public async Task<IReadOnlyList<string>> TakeoversAsync() =>
+        [.. (await Client.AskAsync(new EventsRequest(Kind: EventKind.TookOver))).OrderBy(one => one.Epoch).Select(one => one.Text)];
+
+    /// <summary>Why this SPM stopped leading, once the event log's last takeover is the one from it.</summary>
+    public async Task<string> TakeoverFromAsync(TestNode former)
     {
-        List<string> found = [];
-        await NodeCluster.WaitAsync($"{count} takeovers in the event log", async () =>
+        var last = "";
+        await NodeCluster.WaitAsync($"the takeover from host {former.HostId} is in the event log", async () =>
         {
-            var events = await Client.AskAsync(new EventsRequest(Kind: EventKind.TookOver));
-            found = [.. events.OrderBy(one => one.Epoch).Select(one => one.Text)];
-            return found.Count >= count;
+            last = await TakeoversAsync() is [.., var newest] ? newest : "";
+            return last.Contains($"(host id {former.HostId})", StringComparison.Ordinal);
         });
-        return found;
+        return last;
     }
 
     /// <summary>The same node again: same host id, name and state.</summary>
