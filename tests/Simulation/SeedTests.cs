@@ -23,7 +23,7 @@ public class SeedTests(ITestOutputHelper output)
     [Theory]
     // `PoolStuckTests.A_header_that_cannot_be_read_while_the_lease_is_confirmed_ends_the_term_and_not_the_node`
     [InlineData(48ul, "a header that could not be read ended a commit while the lease was still being confirmed, and the node with it")]
-    // `HangingVoteTests.A_vote_is_not_written_again_while_its_first_write_can_still_land`
+    // `HangingVoteTests.A_vote_is_not_written_again_while_its_last_write_can_still_land`
     [InlineData(96ul, "a vote was written again while the first write of it, given up under an older deadline, was still on its way")]
     // `PoolStuckTests.A_node_that_is_killed_in_the_middle_of_an_activation_does_not_serve_beside_another_host_afterwards`
     [InlineData(352ul, "a node killed in the middle of an activation served the volume when it came back, beside the host whose map could not be read")]

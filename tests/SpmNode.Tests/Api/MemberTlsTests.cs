@@ -41,6 +41,21 @@ public sealed class MemberTlsTests : IAsyncDisposable
         Assert.Single(spm.Extends);
     }
 
+    [Fact]
+    public async Task A_request_is_not_sent_before_the_hosts_key_is_announced()
+    {
+        var (url, key) = (await ServeAsync(spm, hostb), NodeKey.HashOf(hosta.Certificate));
+        hosta.Addresses[new Uri(url).Port] = hostb;
+        hostb.Known.Remove(key);
+        hosta.Announcing = () => Task.Run(() => hostb.Known[key] = 1);
+        await using var asking = new HttpClusterTransport(Hang.Limit, members: hosta);
+
+        await asking.ExtendAsync(url, new(1, 1, 1, 1) { Volume = "v" }, default);
+
+        Assert.Empty(hostb.Refused);
+        Assert.Single(spm.Extends);
+    }
+
     /// The first extend of a host that had just joined failed on a busy machine: the SPM "took no connection within 2 s".
     [Fact]
     public async Task A_host_waits_for_a_slow_handshake()

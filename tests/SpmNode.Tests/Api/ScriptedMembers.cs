@@ -16,7 +16,10 @@ sealed class ScriptedMembers(NodeKey own) : IMembers
 
     public ValueTask<int?> FindAsync(X509Certificate2 shown) => new(Known.TryGetValue(NodeKey.HashOf(shown), out var host) ? host : null);
 
-    public Task AnnouncedAsync() => Task.CompletedTask;
+    /// <summary>Stands for the wait until this host's record is on the LUN.</summary>
+    public Func<Task> Announcing { get; set; } = () => Task.CompletedTask;
+
+    public Task AnnouncedAsync() => Announcing();
 
     public bool IsAt(string host, int port, X509Certificate2 shown) => NodeKey.HashOf(shown) == NodeKey.HashOf(Addresses[port].Certificate);
 
