@@ -52,7 +52,8 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         NodeOptions options, ILeaseGround ground, Membership membership, NodeAddress address, Func<SpmRole?> role, Func<INodeService> node, NodeMetrics metrics, ILogger log)
     {
         // Hosts know each other by their keys, whichever way they ask.
-        var directory = new MemberDirectory(ground, membership, role, speaksTls: !IsPassedOnTo(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase), refusesPlain: !options.InsecureListen);
+        var speaksTls = !IsPassedOnTo(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
+        var directory = new MemberDirectory(ground, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
         var key = NodeKey.Open(options.State, membership.Identity.MachineId);
         var members = new MemberKeys(key, directory, new RefusedPeers(metrics, ThisHost.BootClock, log).Note);
         var http = new HttpClusterTransport(Timeout, address, members, options.InsecureListen) { Sent = () => metrics.Asked("http") };

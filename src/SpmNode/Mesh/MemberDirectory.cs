@@ -8,9 +8,12 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.SpmNode.Mesh;
 
 /// <summary>The mesh's view of the LUN: member records, host records, host ids and the SPM lease.</summary>
+/// <param name="clock">Limits how long callers wait for storage.</param>
 /// <param name="speaksTls">Whoever asks this host at the address that it tells reaches its own TLS.</param>
 /// <param name="refusesPlain">Other machines are answered in no other way.</param>
-sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<SpmRole?> role, bool speaksTls = true, bool refusesPlain = false) : IMeshDirectory
+sealed class MemberDirectory(
+    ILeaseGround ground, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
+    : IMeshDirectory
 {
     /// <summary>In the middle of a handshake; storage that takes longer makes the other side ask again.</summary>
     static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(1);
@@ -105,7 +108,9 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
     {
         lock (gate)
         {
-            return Self is not { } self || self == announced ? Task.CompletedTask : Task.WhenAny(announcement.Task, Task.Delay(WaitLimit));
+            return Self is not { } self || self == announced
+                ? Task.CompletedTask
+                : Task.WhenAny(announcement.Task, Task.Delay(WaitLimit, clock));
         }
     }
 
@@ -120,7 +125,7 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
             looking = reading = reading.IsCompleted
                 ? ReadAsync(Math.Min(SpmLayout.Hosts, Math.Max(membership.Identity.HostId, membership.Keeper?.Hosts.HighestUsed ?? 0))) : reading;
         }
-        if (await Task.WhenAny(looking, Task.Delay(LookLimit)) != looking)
+        if (await Task.WhenAny(looking, Task.Delay(LookLimit, clock)) != looking)
         {
             return false;
         }
@@ -157,7 +162,7 @@ sealed class MemberDirectory(ILeaseGround ground, Membership membership, Func<Sp
     {
         lock (gate)
         {
-            return Task.WhenAny(nextLook ??= NextLookAsync(), Task.Delay(limit));
+            return Task.WhenAny(nextLook ??= NextLookAsync(), Task.Delay(limit, clock));
         }
     }
 

@@ -62,6 +62,6 @@ public class MemberDirectoryTests
     {
         var domain = await PoolDomain.OpenAsync(lun);
         var member = await clock.JoinAsync(domain, new HostIdentity(host, $"h{host}", $"/{host}", machine ?? TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, $"http://h{host}:1", "test"));
-        return (member, new MemberDirectory(domain, member, () => null));
+        return (member, new MemberDirectory(domain, member, () => null, clock));
     }
 }

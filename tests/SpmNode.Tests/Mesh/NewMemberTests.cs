@@ -92,6 +92,20 @@ public sealed class NewMemberTests : IAsyncLifetime
         Assert.InRange(reads, 2, 4);
     }
 
+    [Fact]
+    public async Task A_lookup_ends_after_five_seconds_when_the_storage_does_not_answer()
+    {
+        var storage = new TaskCompletionSource();
+        lun.Reads = storage.Task;
+        var lookup = spm.Directory.HostOfAsync("unknown").AsTask();
+        Assert.False(lookup.IsCompleted);
+
+        clock.Pass(TimeSpan.FromSeconds(5));
+
+        Assert.Null(await lookup.WaitAsync(Hang.Limit));
+        storage.SetResult();
+    }
+
     async Task ExtendAsync()
     {
         await using var transport = new HttpClusterTransport(Hang.Limit, members: joiner.Keys);
@@ -104,7 +118,8 @@ public sealed class NewMemberTests : IAsyncLifetime
         var (domain, machine) = (await PoolDomain.OpenAsync(opening), TestDomain.ThisMachine);
         var identity = new HostIdentity(id, $"h{id}", $"/{id}", machine.MachineId, machine.BootId, url, "test");
         var member = await clock.JoinAsync(domain, identity);
-        var (directory, key) = (new MemberDirectory(domain, member, () => null), NodeKey.Open($"{state.FullName}/{id}", Guid.Empty));
+        var directory = new MemberDirectory(domain, member, () => null, clock);
+        var key = NodeKey.Open($"{state.FullName}/{id}", Guid.Empty);
         return new Host(directory, key, new MemberKeys(key, directory, (_, _) => { }));
     }
 
