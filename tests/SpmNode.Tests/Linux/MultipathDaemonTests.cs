@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using OvirtSpm.BlockDomain.Paths;
 using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 
@@ -20,11 +21,7 @@ public sealed class MultipathDaemonTests : IDisposable
             foreach (var answer in new[] { """{"maps":[{"name":"lun","queueing":"4 chk"}]}""", "defaults {\n\tpolling_interval 5\n}\n" })
             {
                 using var stream = new NetworkStream(await daemon.AcceptAsync(), ownsSocket: true);
-                var header = new byte[8];
-                await stream.ReadExactlyAsync(header);
-                var command = new byte[BitConverter.ToUInt64(header)];
-                await stream.ReadExactlyAsync(command);
-                asked.Add(System.Text.Encoding.ASCII.GetString(command));
+                asked.Add(await ReadCommandAsync(stream));
                 byte[] text = [.. System.Text.Encoding.ASCII.GetBytes(answer), 0];
                 await stream.WriteAsync((byte[])[.. BitConverter.GetBytes((ulong)text.Length), .. text]);
             }
@@ -42,13 +39,25 @@ public sealed class MultipathDaemonTests : IDisposable
         var serving = Task.Run(async () =>
         {
             using var stream = new NetworkStream(await daemon.AcceptAsync(), ownsSocket: true);
+            // Otherwise the socket may be closed before the command is sent, which is another failure.
+            await ReadCommandAsync(stream);
             await stream.WriteAsync(BitConverter.GetBytes(ulong.MaxValue));
         }, TestContext.Current.CancellationToken);
         Assert.Contains("an answer of", Assert.IsType<QueueLimit.Unknown>(await AskAsync()).Why);
         await serving;
     }
 
-    Task<QueueLimit> AskAsync() => new MultipathDaemon(TimeProvider.System, path).QueueLimitAsync("lun", TestContext.Current.CancellationToken);
+    static async Task<string> ReadCommandAsync(Stream stream)
+    {
+        var header = new byte[8];
+        await stream.ReadExactlyAsync(header);
+        var command = new byte[BitConverter.ToUInt64(header)];
+        await stream.ReadExactlyAsync(command);
+        return System.Text.Encoding.ASCII.GetString(command);
+    }
+
+    Task<QueueLimit> AskAsync() =>
+        new MultipathDaemon(new ManualClock(), path).QueueLimitAsync("lun", TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
 
     Socket Listen()
     {
