@@ -76,24 +76,24 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
     async Task<bool> CreateAsync(bool isCow)
     {
         var volume = new WalkVolume($"{Guid.NewGuid()}", isCow, isCow ? DiskBytes : 3 * Extent, null);
-        return await MakeAsync(volume, new(volume.Uuid, null, volume.SizeBytes, isCow ? "cow" : "raw", null, false, ids.Next()));
+        return await MakeAsync(volume, new(volume.Uuid, null, volume.SizeBytes, isCow ? "cow" : "raw", null, false));
     }
 
     async Task<bool> SnapshotAsync(WalkVolume parent)
     {
         var volume = new WalkVolume($"{Guid.NewGuid()}", true, parent.SizeBytes, parent);
-        return await MakeAsync(volume, new(volume.Uuid, null, 0, "cow", null, false, ids.Next(), Parent: parent.Uuid));
+        return await MakeAsync(volume, new(volume.Uuid, null, 0, "cow", null, false, Parent: parent.Uuid));
     }
 
     async Task<bool> CloneAsync(WalkVolume source)
     {
         var volume = new WalkVolume($"{Guid.NewGuid()}", true, source.SizeBytes, null) { Blocks = [.. source.Blocks] };
-        return await MakeAsync(volume, new(volume.Uuid, null, 0, "cow", null, false, ids.Next(), Source: source.Uuid));
+        return await MakeAsync(volume, new(volume.Uuid, null, 0, "cow", null, false, Source: source.Uuid));
     }
 
     async Task<bool> MakeAsync(WalkVolume volume, CreateVolumeRequest request)
     {
-        if (await AskAsync(node => node.AskAsync(request)) is not { } made)
+        if (await AskAsync((node, id) => node.AskAsync(request with { Request = id })) is not { } made)
         {
             return false;
         }
@@ -104,8 +104,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
 
     async Task<bool> MergeAsync(WalkVolume top)
     {
-        var change = new VolumeChange.Merge { Request = ids.Next() };
-        if (!await ChangedAsync(top, change, goneMeansDone: true))
+        if (!await ChangedAsync(top, new VolumeChange.Merge(), goneMeansDone: true))
         {
             return false;
         }
@@ -116,14 +115,14 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
             child.Parent = below;
         }
         volumes.Remove(top);
-        below.AllocatedBytes = (await AskAsync(node => node.AskAsync(new GetVolumeRequest(below.Uuid))))!.AllocatedBytes;
+        below.AllocatedBytes = (await AskAsync((node, _) => node.AskAsync(new GetVolumeRequest(below.Uuid))))!.AllocatedBytes;
         return true;
     }
 
     async Task<bool> ResizeAsync(WalkVolume volume)
     {
         var size = volume.SizeBytes + (1 + random.Next(3)) * Mib;
-        if (!await ChangedAsync(volume, new VolumeChange.Resize(size) { Request = ids.Next() }))
+        if (!await ChangedAsync(volume, new VolumeChange.Resize(size)))
         {
             return false;
         }
@@ -133,7 +132,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
 
     async Task<bool> ReduceAsync(WalkVolume volume)
     {
-        var reply = await AskAsync(node => node.AskAsync(new VolumeChange.Reduce { Volume = volume.Uuid }));
+        var reply = await AskAsync((node, _) => node.AskAsync(new VolumeChange.Reduce { Volume = volume.Uuid }));
         volume.AllocatedBytes = reply!.AllocatedBytes;
         return true;
     }
@@ -141,7 +140,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
     async Task<bool> RenameAsync(WalkVolume volume)
     {
         var alias = $"walk {random.Next(1_000_000)}";
-        await AskAsync(node => node.AskAsync(new VolumeChange.Describe(alias) { Volume = volume.Uuid }));
+        await AskAsync((node, _) => node.AskAsync(new VolumeChange.Describe(alias) { Volume = volume.Uuid }));
         volume.Alias = alias;
         return true;
     }
@@ -150,8 +149,8 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
     {
         var most = volume.IsCow ? volume.SizeBytes : 8 * Extent;
         var size = Math.Min(volume.AllocatedBytes + Extent, most);
-        var id = ids.Next();
-        if (await AskAsync(node => node.AskAsync(new ExtendVolumeRequest(size, null, null, null, id) { Volume = volume.Uuid })) is not { } reply)
+        var request = new ExtendVolumeRequest(size, null, null, null) { Volume = volume.Uuid };
+        if (await AskAsync((node, id) => node.AskAsync(request with { Request = id })) is not { } reply)
         {
             return false;
         }
@@ -166,8 +165,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
 
     async Task<bool> DeleteAsync(WalkVolume volume, bool wipe)
     {
-        var id = ids.Next();
-        if (await AskAsync(node => node.AskAsync(new DeleteVolumeRequest(volume.Uuid, id, wipe))) is null)
+        if (await AskAsync((node, id) => node.AskAsync(new DeleteVolumeRequest(volume.Uuid, id, wipe))) is null)
         {
             return false;
         }
@@ -236,7 +234,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
     {
         try
         {
-            return await AskAsync(node => node.AskAsync(change with { Volume = volume.Uuid })) is not null;
+            return await AskAsync((node, id) => node.AskAsync(change with { Volume = volume.Uuid, Request = id })) is not null;
         }
         catch (Refusal gone) when (goneMeansDone && gone.Code == RefusalCode.NotFound)
         {
@@ -244,10 +242,11 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
         }
     }
 
+    /// <param name="ask">Gets the request's id, which stays the same for as long as the outcome is unknown.</param>
     /// <returns>Null when an SPM said that it did not happen.</returns>
-    async Task<T?> AskAsync<T>(Func<NodeClient, Task<T>> ask) where T : class
+    async Task<T?> AskAsync<T>(Func<NodeClient, string, Task<T>> ask) where T : class
     {
-        var last = "nobody answered";
+        var (id, last) = (ids.Next(), "nobody answered");
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience; await Task.Delay(random.Next(20, 100)))
         {
             if (nodes[random.Next(nodes.Count)].Client() is not { } node)
@@ -256,7 +255,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
             }
             try
             {
-                return await ask(node);
+                return await ask(node, id);
             }
             catch (Refusal refusal) when (refusal.Code == RefusalCode.Conflict && refusal.Message.Contains("did not happen", StringComparison.Ordinal))
             {
@@ -264,8 +263,8 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
             }
             catch (Refusal refusal) when (refusal.Code is RefusalCode.Conflict or RefusalCode.Unavailable or RefusalCode.NotLeader or RefusalCode.OutcomeUnknown)
             {
-                // A conflict is with an entry of a node that was killed, until that node is back.
-                last = refusal.Message;
+                // A conflict is with an entry of a node that was killed, until that node is back. R24: its id stays refused.
+                (id, last) = (refusal.Code == RefusalCode.Conflict ? ids.Next() : id, refusal.Message);
             }
         }
         var logs = nodes.SelectMany(node => node.Log.Split('\n').Where(line => !line.Contains("\"audit\"", StringComparison.Ordinal)).TakeLast(30)
