@@ -14,8 +14,9 @@ public class MachineTests(ITestOutputHelper output)
     {
         const int All = 133 * LabMachine.Round;
         await using var pool = await LabPool.CreateAsync(2, options: "--tail");
-        var (_, node, _) = await pool.PartsAsync();
+        var (leader, node, _) = await pool.PartsAsync();
         await WarmUpAsync(pool, node);
+        var epoch = (await pool.IsAsync(leader, "leading")).Epoch;
         var machine = await LabMachine.CreateAsync(pool, node, All);
         await machine.ContinueAsync();
         await machine.SaidAsync("guest: read all");
@@ -23,7 +24,8 @@ public class MachineTests(ITestOutputHelper output)
         output.WriteLine($"figure: {machine.Figure}; {disk.Extends} extends, slowest {disk.LatenciesMilliseconds.Max():0} ms");
         Assert.True(disk.Extends >= 20, $"{disk.Extends}");
         AssertNeverPaused(machine);
-        Assert.True(machine.Writes.Max() < 1000, $"{machine.Writes.Max()} ms");
+        // So no write has waited for a failover.
+        Assert.Equal(epoch, (await leader.StatusAsync())!.Epoch);
         await machine.EndAsync(pool, All);
     }
 

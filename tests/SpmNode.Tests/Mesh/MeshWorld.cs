@@ -28,12 +28,12 @@ sealed class MeshWorld : IAsyncDisposable
     }
 
     /// <summary>Runs every host's looks until something is so.</summary>
-    public async Task UntilAsync(Func<bool> isSo, TimeSpan? limit = null)
+    public async Task UntilAsync(Func<bool> isSo)
     {
         var started = TimeProvider.System.GetTimestamp();
         while (!isSo())
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(started) < (limit ?? TimeSpan.FromSeconds(60)), string.Join('\n', Hosts.Select(host => host.Describe())));
+            Assert.True(TimeProvider.System.GetElapsedTime(started) < Hang.Limit, string.Join('\n', Hosts.Select(host => host.Describe())));
             await Task.WhenAll(Hosts.Where(host => host.Runs).Select(host => host.Node.StepAsync()));
             await Task.Delay(100);
         }
