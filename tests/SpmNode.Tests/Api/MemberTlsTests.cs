@@ -61,19 +61,13 @@ public sealed class MemberTlsTests : IAsyncDisposable
     public async Task A_host_waits_for_a_slow_handshake()
     {
         var url = await ServeAsync(spm, hostb);
-        using var busy = new TcpListener(IPAddress.Loopback, 0);
-        busy.Start();
-        hosta.Addresses[((IPEndPoint)busy.LocalEndpoint).Port] = hostb;
+        using var busy = new SlowListener();
+        hosta.Addresses[busy.Port] = hostb;
         await using var asking = new HttpClusterTransport(Hang.Limit, members: hosta);
-        var extending = asking.ExtendAsync($"http://{busy.LocalEndpoint}", new(1, 1, 1, 1) { Volume = "v" }, default);
 
-        using var near = await busy.AcceptTcpClientAsync();
-        await Task.Delay(NodeSocket.AnswerLimit * 1.5);
-        using var far = new TcpClient();
-        await far.ConnectAsync(IPAddress.Loopback, new Uri(url).Port);
-        await Task.WhenAny(extending, near.GetStream().CopyToAsync(far.GetStream()), far.GetStream().CopyToAsync(near.GetStream()));
+        var reply = await busy.ForwardAsync(asking.ExtendAsync(busy.Url, new(1, 1, 1, 1) { Volume = "v" }, default), url);
 
-        Assert.Equal(1, (await extending).AllocatedBytes);
+        Assert.Equal(1, reply.AllocatedBytes);
     }
 
     /// The port of a host that is off may be another one's: neither its answers nor its questions are believed.

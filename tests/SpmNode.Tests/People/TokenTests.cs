@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Http.Headers;
-using System.Net.Sockets;
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.People;
+using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.People;
@@ -75,17 +75,9 @@ public sealed class TokenTests
     {
         await using var people = await TestPeople.StartAsync();
         var token = await people.GiveAsync("Ann", "operator");
-        using var busy = new TcpListener(IPAddress.Loopback, 0);
-        busy.Start();
-        await using var client = TokenClient.Of($"http://{busy.LocalEndpoint}", token, null, null, isStrange: false, "x");
-        var listing = client.AskAsync(new ListVolumesRequest());
-
-        using var near = await busy.AcceptTcpClientAsync();
-        await Task.Delay(NodeSocket.AnswerLimit * 1.5);
-        using var far = new TcpClient();
-        await far.ConnectAsync(IPAddress.Loopback, new Uri(people.Url).Port);
-        await Task.WhenAny(listing, near.GetStream().CopyToAsync(far.GetStream()), far.GetStream().CopyToAsync(near.GetStream()));
-        Assert.Single(await listing);
+        using var busy = new SlowListener();
+        await using var client = TokenClient.Of(busy.Url, token, null, null, isStrange: false, "x");
+        Assert.Single(await busy.ForwardAsync(client.AskAsync(new ListVolumesRequest()), people.Url));
     }
 
     /// A token names the pool's authority; a certificate from elsewhere is for browsers.
