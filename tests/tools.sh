@@ -19,7 +19,7 @@ policy_mark='# placed by ovirt-spm while it installs packages'
 declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-utils [qemu-storage-daemon]=qemu-system-common [lvs]=lvm2
     [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
-    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3)
+    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils)
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
@@ -116,6 +116,15 @@ unpack_lab() {
     [[ -f $temporary/modules/fs/9p/9p.ko ]] && mv -T "$temporary" "$target"
 }
 
+# The kernel as an ELF file, which QEMU boots directly. The x86 boot protocol gives the number of setup sectors at 0x1f1, and at 0x248
+# where the compressed kernel starts after them.
+unpack_vmlinux() {
+    local target=$tools/lab/vmlinux temporary=$tools/vmlinux.$$ compressed=$tools/lab/vmlinuz start
+    [[ -f $target ]] && return 0
+    start=$((($(od -An -tu1 -j $((0x1f1)) -N 1 "$compressed") + 1) * 512 + $(od -An -tu4 -j $((0x248)) -N 4 "$compressed")))
+    xz -dc --single-stream < <(tail -c +$((start + 1)) "$compressed") >"$temporary" && mv -T "$temporary" "$target"
+}
+
 # open-iscsi, multipath-tools and udev for a virtual host with a LUN over iSCSI; they start services, so they are only unpacked.
 unpack_iscsi() {
     local target=$tools/lab/iscsi temporary=$tools/iscsi.$$ packages
@@ -188,6 +197,7 @@ prepare_tools() {
         [[ $asked == *' promtool '* ]] && ! have promtool && unpack promtool && export PATH=$PATH:$tools/promtool
         if [[ $asked == *' kernel '* && -z ${SPM_LAB:-} ]] && unpack lab; then
             export SPM_LAB=$tools/lab
+            have xz && unpack vmlinux
             [[ $asked == *' iscsi '* ]] && unpack iscsi
             [[ $asked == *' nfs '* ]] && unpack nfs
         fi

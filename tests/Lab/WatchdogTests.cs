@@ -12,7 +12,8 @@ public class WatchdogTests(ITestOutputHelper output)
     [InlineData("/dev/watchdog1", "i6300ESB timer")]
     public async Task A_host_whose_node_stands_still_is_reset_if_it_is_SPM(string watchdog, string identity)
     {
-        await using var pool = await LabPool.CreateAsync(2, watchdog);
+        // Nodes start sooner without Akka, and a watchdog has nothing to do with it.
+        await using var pool = await LabPool.CreateAsync(2, watchdog, "--messages http");
         await LabRounds.InARowAsync(() => StandStillAsync(pool, watchdog, identity));
     }
 

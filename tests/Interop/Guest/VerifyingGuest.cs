@@ -18,7 +18,7 @@ internal static class VerifyingGuest
         0x8E, 0xD8,                                // mov ds,ax
         0x8E, 0xC0,                                // mov es,ax
         0x8E, 0xD0,                                // mov ss,ax
-        0xBC, 0x00, 0x7C,                          // mov sp,0x7c00
+        0xBC, 0x00, 0x70,                          // mov sp,0x7000: QEMU is slow to write to a page that has code
         0xE6, 0x40,                                // out 0x40,al
         0xB0, 0x40,                                // mov al,0x40
         0xE6, 0x40,                                // out 0x40,al

@@ -31,7 +31,10 @@ internal static class LabKernel
 
     public static string? Directory => Environment.GetEnvironmentVariable("SPM_LAB");
 
-    public static string Image => Path.Combine(Directory!, "vmlinuz");
+    /// <summary><c>vmlinux</c> if it is there: an emulated CPU spends half of a boot on decompressing the kernel.</summary>
+    public static string ImageName => File.Exists(Path.Combine(Directory!, "vmlinux")) ? "vmlinux" : "vmlinuz";
+
+    public static string Image => Path.Combine(Directory!, ImageName);
 
     /// <summary>Of a virtual host.</summary>
     public static void WriteInitramfs(string path) => Write(path, "init.sh", Modules, Folders());

@@ -49,7 +49,8 @@ internal sealed class LabMachine
             (exec cat {Ours}.out >machine.heard) </dev/null >/dev/null 2>&1 &
             (exec qemu-system-x86_64 -S -machine q35,accel=kvm -cpu host -m 192 -nodefaults -no-user-config -display none -serial file:machine.said \
                 -qmp unix:{Qmp},server=on,wait=off -qmp pipe:{Ours} \
-                -kernel {LabKernel.InHost}/vmlinuz -initrd machine.initramfs -append 'console=ttyS0 quiet panic=-1 lab.writes={mebibytes}' \
+                -kernel {LabKernel.InHost}/{LabKernel.ImageName} -initrd machine.initramfs \
+                -append 'console=ttyS0 quiet panic=-1 lab.writes={mebibytes}' \
                 -blockdev {device} -blockdev driver=qcow2,node-name=disk,file={device["node-name"]} \
                 -device virtio-scsi-pci -device scsi-hd,drive=disk,id=disk0,werror=stop,rerror=stop) </dev/null >machine.log 2>&1 &
             echo $! >/run/machine.pid

@@ -14,7 +14,8 @@ internal sealed class LabMultipath
 
     public static async Task<LabMultipath> StartAsync(LabHost host, string wwid, int ioTimeout)
     {
-        await host.DoAsync($"{LabNode.Program} domain create --lun wwid:{wwid} --io-timeout {ioTimeout} --watchdog-timeout 0 --extent-size 8M");
+        await host.DoAsync(
+            $"{LabNode.Program} domain create --lun wwid:{wwid} --io-timeout {ioTimeout} --watchdog-timeout 0 --extent-size 8M");
         var node = new LabNode(host, $"wwid:{wwid}");
         await node.StartAsync("--activation dm --messages http");
         var started = new LabMultipath(host, node);
