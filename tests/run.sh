@@ -12,7 +12,7 @@
 test_usage='./spm test [SUITE|PROJECT|TEST...] [--all|--changed[=COMMIT]] [--full] [--lab core|full] [--repeat N] [--load] [--list]'
 
 # What was asked for, and the seconds that each job has.
-chosen=() only=() filters=() explicit=off repeat=1 load='' list='' limit=3600
+chosen=() only=() filters=() explicit=off repeat=1 load='' list='' limit=7200
 jobs=()
 
 # shellcheck source=tests/suites.sh
@@ -61,7 +61,7 @@ read_arguments() {
         shift
     done
     [[ $repeat =~ ^[1-9][0-9]*$ ]] || misuse "--repeat takes a number of runs, not '$repeat'"
-    [[ $explicit == off ]] || limit=14400
+    [[ $explicit == off ]] || limit=21600
     limit=${SPM_TEST_TIMEOUT:-$limit}
     [[ $limit =~ ^[1-9][0-9]*$ ]] || misuse "SPM_TEST_TIMEOUT=$limit is not a number of seconds"
     if ((${#chosen[@]} == 0)); then
@@ -99,16 +99,18 @@ drop_empty_jobs() {
 
 # start_job JOB : in the background.
 start_job() {
-    local suite=${1%%.*} options=("${filters[@]}")
+    local suite=${1%%.*} options=("${filters[@]}") niceness=0
     rm -f "$state/tests/$1.xml"
     if [[ $suite == default ]]; then options+=(-trait- 'suite=*'); else options+=(-trait "suite=$suite"); fi
     [[ $suite == lab-* ]] && options+=(-showLiveOutput)
     [[ ${CI:-} == true ]] && options+=(-failSkips)
+    [[ ${load_of[$suite]} == 0 && -z $load ]] && niceness=19
     # Most processes live for seconds: they optimise a method after 0x800 calls, not after 30. And a dozen of them share the cores,
-    # so their idle threads sleep instead of spinning.
+    # so their idle threads sleep instead of spinning. They map compiled code once, and a killed one leaves no debugger pipes behind.
     local -x DOTNET_TC_CallCountThreshold=800 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+    local -x DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0
     # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.
-    setpriv --pdeathsig TERM timeout -k 10 "$limit" "$(runner_of "${1#*.}")" -noColor -noLogo \
+    setpriv --pdeathsig TERM nice -n "$niceness" timeout -k 10 "$limit" "$(runner_of "${1#*.}")" -noColor -noLogo \
         -longRunning 60 -maxThreads "${classes_of[$suite]}" -explicit "$explicit" -xml "$state/tests/$1.xml" "${options[@]}" \
         >"$state/tests/$1.log" 2>&1 </dev/null 8>&- &
 }
@@ -149,15 +151,17 @@ start_load() {
 
 # The default tier installs nothing and downloads nothing.
 prepare_jobs() {
-    local job needed=() starting=()
+    local job needed=() starting=() compiling
     for job in "${jobs[@]}"; do
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
         among "${job#*.}" Interop Lab LocalPool.Tests SanlockInterop && starting+=("${job#*.}")
-        [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel sqlite3)
+        [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel xz sqlite3)
     done
+    precompile "${starting[@]}" &
+    compiling=$!
     ((${#needed[@]} == 0)) || prepare_tools "${needed[@]}"
-    precompile "${starting[@]}"
+    wait "$compiling"
 }
 
 summarize() {

@@ -9,8 +9,6 @@ namespace OvirtSpm.BlockPool.Tests.Images;
 
 public sealed class VolumeMoveTests
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     [Fact]
     public async Task A_chain_moves_with_every_byte_and_all_that_is_said_of_it()
     {
@@ -67,7 +65,7 @@ public sealed class VolumeMoveTests
             };
             Count(dying, sourceDies, die);
             Count(with, targetDies, die);
-            var told = await Record.ExceptionAsync(() => MoveAsync(dying, with).WaitAsync(Patience));
+            var told = await Record.ExceptionAsync(() => MoveAsync(dying, with).WaitAsync(Hang.Limit));
             Assert.True(told is null or Refusal or IOException, $"{at}: {told}");
             // Of one that lives, what its disk says counts as well: it goes on under the SPM that it has.
             var source = sourceDies ? await MovePools.NextAsync(dying.Lun.Copy(), at) : dying;

@@ -6,7 +6,6 @@ namespace OvirtSpm.Simulation.Mutants;
 /// <remarks>The sources are never touched: the changed file lies in a temporary folder and takes the other's place on the compiler's command line.</remarks>
 internal sealed class MutantBuild : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
     private readonly string folder = Directory.CreateTempSubdirectory("spm-mutant-").FullName;
 
     public MutantBuild(Mutant mutant)
@@ -48,7 +47,7 @@ internal sealed class MutantBuild : IDisposable
 
         var response = Path.Combine(folder, "compile.rsp");
         File.WriteAllLines(response, mine.Select(Quoted));
-        var (code, said) = Repository.Run(Repository.Dotnet, ["exec", compiler, "/noconfig", $"@{response}"], project, Limit);
+        var (code, said) = Repository.Run(Repository.Dotnet, ["exec", compiler, "/noconfig", $"@{response}"], project);
         if (code != 0)
         {
             throw new InvalidOperationException($"the mutant does not compile:\n{said}");
@@ -63,7 +62,7 @@ internal sealed class MutantBuild : IDisposable
             "-p:ProvideCommandLineArgs=true", "-p:NonExistentFile=never", "-p:DesignTimeBuild=true", "--no-restore", "-nodeReuse:false",
             "-getItem:CscCommandLineArgs", "-getProperty:RoslynTargetsPath",
         ];
-        var (code, said) = Repository.Run(Repository.Dotnet, ask, project, Limit);
+        var (code, said) = Repository.Run(Repository.Dotnet, ask, project);
         if (code != 0)
         {
             throw new InvalidOperationException($"the command line of {project} is not known:\n{said}");

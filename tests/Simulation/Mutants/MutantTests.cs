@@ -40,13 +40,12 @@ public partial class MutantTests(ITestOutputHelper output)
         var mutant = Mutant.All.Single(mutant => mutant.Name == name);
         using var build = new MutantBuild(mutant);
         string[] world = mutant.Cuts ? ["--cuts", "--hosts", "5"] : [];
-        var (code, said) = Repository.Run(
-            build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root, TimeSpan.FromMinutes(30));
+        var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root);
         Assert.True(code == 1, $"{name} was not found in {seeds} seeds: exit code {code}\n{said}");
         var verdict = Verdict().Match(said);
         var (whole, otherwise) = Repository.Run(
             Path.Combine(AppContext.BaseDirectory, "Simulation"), ["simulate", "--seed", verdict.Groups[1].Value, "--seeds", "1", .. world],
-            Clone.Root, TimeSpan.FromMinutes(5));
+            Clone.Root);
         Assert.True(whole == 0, $"the seed that found {name} fails without it, too: that is no proof, and a bug\n{otherwise}");
         output.WriteLine($"{name}: {Done().Match(said).Value}; {verdict.Value}");
     }

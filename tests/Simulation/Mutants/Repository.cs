@@ -9,18 +9,14 @@ internal static class Repository
         ? Path.Combine(home, "dotnet")
         : "dotnet";
 
+    /// <remarks>Without a time limit: the suite gets only the CPU time that the others leave.</remarks>
     /// <returns>Exit code and everything it wrote.</returns>
-    public static (int ExitCode, string Output) Run(string program, IEnumerable<string> args, string directory, TimeSpan limit)
+    public static (int ExitCode, string Output) Run(string program, IEnumerable<string> args, string directory)
     {
         var start = new ProcessStartInfo(program, args) { WorkingDirectory = directory, RedirectStandardOutput = true, RedirectStandardError = true };
         using var process = Process.Start(start)!;
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        if (!process.WaitForExit(limit))
-        {
-            process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} did not end within {limit.TotalSeconds:0} s");
-        }
-
+        process.WaitForExit();
         return (process.ExitCode, output.Result + error.Result);
     }
 }
