@@ -26,7 +26,7 @@ public sealed class ForeignTextTests
         var tag = term.Term.Worker.Current.Find(volume)!.Tags.Single(one => one.StartsWith("MD_", StringComparison.Ordinal));
         await WriteAsStockAsync(lun, draft => draft.ChangeTags(volume, [tag], now is null ? [] : [now]));
         clock.Pass(TimeSpan.FromSeconds(1));
-        await term.Writing.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken);
+        await term.Writing.WaitAsync(Hang.Limit, TestContext.Current.CancellationToken);
         Assert.Contains($"had the slot tag {tag} and now has {now ?? "none"}", term.Term.Fence.ClosedBecause, StringComparison.Ordinal);
 
         var fence = new PoolFence(3, _ => true, TimeSpan.Zero, clock, () => ValueTask.FromResult(Leases.ConfirmOutcome.Ours));

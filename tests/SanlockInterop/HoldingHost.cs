@@ -23,7 +23,7 @@ internal sealed class HoldingHost : IAsyncDisposable
         {
             RedirectStandardOutput = true,
         })!);
-        var said = await host.process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        var said = await host.process.StandardOutput.ReadLineAsync().WaitAsync(Hang.Limit);
         Assert.Equal(Ready, said);
         return host;
     }

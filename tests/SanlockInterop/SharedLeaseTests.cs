@@ -39,7 +39,7 @@ public class SharedLeaseTests
         await Task.Delay(TimeSpan.FromSeconds(2));
         Assert.False(waiting.IsCompleted);
         Assert.Equal(0, await daemon.ReleaseAsync(storage.ShrResource, holder));
-        Assert.IsType<AcquireOutcome.Acquired>(await waiting.WaitAsync(TimeSpan.FromSeconds(60)));
+        Assert.IsType<AcquireOutcome.Acquired>(await waiting.WaitAsync(Hang.Limit));
 
         Assert.Equal(OwnerLives, await daemon.AcquireAsync(storage.ShrResource + ":SH", holder));
         Assert.IsType<ReleaseOutcome.Released>(await host.Shr.ReleaseAsync());

@@ -51,14 +51,14 @@ public class NbdFuzzTests
         var connection = new NbdConnection(stream, export, new(), new NbdOrphans());
         try
         {
-            Assert.True(connection.RunAsync(default).Wait(TimeSpan.FromSeconds(20)), "The connection hangs.");
+            Assert.True(connection.RunAsync(default).Wait(Hang.Limit), "The connection hangs.");
         }
         catch (AggregateException problem) when (problem.InnerException is InvalidDataException)
         {
             // The documented end of a client that does not speak the protocol.
         }
 
-        Assert.True(connection.Drained.Wait(TimeSpan.FromSeconds(20)), "A request never ended.");
+        Assert.True(connection.Drained.Wait(Hang.Limit), "A request never ended.");
     }
 
     static Gen<byte[]> Bytes(int max) => Gen.Choose(0, max).SelectMany(length => Gen.Choose(0, 255).Select(value => (byte)value).ArrayOf(length));

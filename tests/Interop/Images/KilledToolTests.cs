@@ -10,8 +10,6 @@ public sealed class KilledToolTests
 {
     const int SigStop = 19;
 
-    static readonly TimeSpan Patience = Hang.Limit;
-
     [Fact]
     public async Task Of_a_killed_export_no_tool_is_left_and_no_file_after_the_next_one()
     {
@@ -29,7 +27,7 @@ public sealed class KilledToolTests
         }
         for (var watch = Stopwatch.StartNew(); ToolsOf(temporary).Any();)
         {
-            Assert.True(watch.Elapsed < Patience, "a tool outlived the program that started it");
+            Assert.True(watch.Elapsed < Hang.Limit, "a tool outlived the program that started it");
             await Task.Delay(10, TestContext.Current.CancellationToken);
         }
         Assert.NotEmpty(Directory.GetDirectories(temporary));
@@ -60,7 +58,7 @@ public sealed class KilledToolTests
         var killed = stopped && ProcessIdentity.Of(process.Id)?.Signal(Native.SIGKILL) == true;
         await process.WaitForExitAsync(TestContext.Current.CancellationToken);
         // A tool that was killed holds its ends of the pipes no more; one that was not would.
-        await Task.WhenAny(said, Task.Delay(Patience, TestContext.Current.CancellationToken));
+        await Task.WhenAny(said, Task.Delay(Hang.Limit, TestContext.Current.CancellationToken));
         return killed;
     }
 

@@ -19,7 +19,7 @@ public sealed class LiveDatabaseTests
         string[] disks = ["a", "b", "c", "d"];
         var (empty, initramfs) = (pool.Cluster.Run.At("ext4"), pool.Cluster.Run.At("initramfs"));
         LabKernel.WriteGuest(initramfs, "database.sh", "virtio_blk", "9pnet_virtio", "9p", "crc32c_generic", "ext4");
-        await pool.Cluster.Children.RunAsync("mkfs.ext4", [empty, "64M"], LivePool.Patience, default);
+        await pool.Cluster.Children.RunAsync("mkfs.ext4", [empty, "64M"], Hang.Limit, default);
         foreach (var disk in disks)
         {
             await pool.SpmAsync($"volume import {empty} --format raw --alias {disk}");
@@ -43,7 +43,7 @@ public sealed class LiveDatabaseTests
             {
                 await pool.Host.Client.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", disk + name, Parent: $"{disk}@{name}"));
             }
-            await (await BootAsync(name)).WaitForExitAsync(default).WaitAsync(LivePool.Patience);
+            await (await BootAsync(name)).WaitForExitAsync(default).WaitAsync(Hang.Limit);
             var said = BootSectorGuest.Said(pool.Guest.Serial);
             var found = Regex.Match(said, @"guest: found ok (\d+) \1 \1 \1\b");
             Assert.True(found.Success, said);

@@ -56,7 +56,7 @@ public sealed class LiveLibvirtTests
         }
         finally
         {
-            await pool.Cluster.Children.RunAsync("virsh", [$"destroy {name}; undefine {name}"], LivePool.Patience, default);
+            await pool.Cluster.Children.RunAsync("virsh", [$"destroy {name}; undefine {name}"], Hang.Limit, default);
         }
 
         async Task StartAsync()

@@ -95,7 +95,7 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
     public async Task QuitAsync()
     {
         Dispose();
-        Assert.True(await Process.EndAsync(LivePool.Patience));
+        Assert.True(await Process.EndAsync(Hang.Limit));
     }
 
     public void Dispose() => Relay?.Dispose();

@@ -81,7 +81,7 @@ public sealed class LiveMoveCrashTests
             await (victim < 2 ? pools[victim].Host.KillAsync() : guest.KillAsync());
             if (victim < 2)
             {
-                await pools[victim].RestartAsync(0);
+                await pools[victim].RestartAsync(0, keepsPort: true);
             }
             await CalmAsync(block.Host, files.Host);
             if (victim < 2)

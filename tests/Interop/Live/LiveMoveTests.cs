@@ -29,7 +29,7 @@ public sealed class LiveMoveTests
         var migrated = await pool.SpmAsync<TaskReply>($"guest migrate --qmp {qmp} --via {LivePool.FreeAddress()}");
         NodeCluster.Report($"figure: {kind}: the guest ran {migrated.Guest!.PauseMilliseconds} ms after its memory had arrived");
         await guest.WritesOnAsync();
-        await first.WaitForExitAsync(default).WaitAsync(LivePool.Patience);
+        await first.WaitForExitAsync(default).WaitAsync(Hang.Limit);
         // It would have waited for its disk before it said so, and the guest with it.
         Assert.DoesNotContain("Failed to flush", await File.ReadAllTextAsync(pool.Cluster.Run.Log("qemu")));
         Assert.Empty((await pool.Host.Client.StatusAsync()).Active);

@@ -12,8 +12,6 @@ namespace OvirtSpm.Interop.Live;
 /// <summary>Nodes, and one guest on the last of them. With two, the first is the SPM.</summary>
 sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = Hang.Limit;
-
     public NodeCluster Cluster => cluster;
 
     public TestNode[] Nodes => nodes;
@@ -87,9 +85,10 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
 
     public async Task<IReadOnlyList<SnapshotReply>> SnapshotsAsync(string? disk = null) => (await Host.Client.AskAsync(new ListSnapshotsRequest(disk ?? guest.Disks[0]))).Snapshots;
 
-    public async Task RestartAsync(int index)
+    /// <inheritdoc cref="TestNode.RestartAsync"/>
+    public async Task RestartAsync(int index, bool keepsPort = false)
     {
-        nodes[index] = await nodes[index].RestartAsync();
+        nodes[index] = await nodes[index].RestartAsync(keepsPort);
         await NodeCluster.LeaderAsync(nodes);
     }
 
@@ -163,10 +162,10 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
         object file = Directory.Exists(cluster.Lun) ? new { driver = "file", filename = layer.Socket }
             : new { driver = "raw", size = layer.AllocatedBytes, file = new { driver = "nbd", export = layer.Volume, server = new { type = "unix", path = layer.Socket } } };
         var image = "json:" + JsonSerializer.Serialize(new { driver = "qcow2", backing = (string?)null, file });
-        var check = await cluster.Children.RunAsync("qemu-img", ["check", image], Patience, default);
+        var check = await cluster.Children.RunAsync("qemu-img", ["check", image], Hang.Limit, default);
         // 3: clusters that a killed QEMU had counted and not used yet.
         Assert.True(check.ExitCode is 0 or 3, check.Excerpt);
-        var info = await cluster.Children.RunAsync("qemu-img", ["info", "--output=json", image], Patience, default);
+        var info = await cluster.Children.RunAsync("qemu-img", ["info", "--output=json", image], Hang.Limit, default);
         Assert.Equal((volume.Parent, volume.VirtualSizeBytes), ((string?)JsonNode.Parse(info.Output)!["backing-filename"], (long)JsonNode.Parse(info.Output)!["virtual-size"]!));
     }
 }

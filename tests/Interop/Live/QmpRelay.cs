@@ -20,7 +20,7 @@ sealed class QmpRelay : IDisposable
 
     /// <param name="isRun">QEMU gets the command, and the node not its answer. Otherwise QEMU does not get it.</param>
     /// <returns>Completes when <paramref name="act"/> has; the connection ends then.</returns>
-    public Task At(string command, bool isRun, Func<Task> act) => (trap = new Trap(command, isRun, act)).Sprung.Task.WaitAsync(LivePool.Patience);
+    public Task At(string command, bool isRun, Func<Task> act) => (trap = new Trap(command, isRun, act)).Sprung.Task.WaitAsync(Hang.Limit);
 
     public void Dispose() => listener.Dispose();
 

@@ -5,8 +5,6 @@ namespace OvirtSpm.Interop.Nbd;
 /// <summary>QEMU's clients. Without them the tests are skipped by the missing program's name.</summary>
 internal static class NbdTool
 {
-    static readonly TimeSpan Patience = Hang.Limit;
-
     public static void Needs(params string[] names)
     {
         foreach (var name in names)
@@ -26,7 +24,7 @@ internal static class NbdTool
     /// <returns>Both outputs together; qemu-io reports errors on the first and success in its exit code.</returns>
     public static async Task<string> EndAsync(Process process)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(Hang.Limit);
         process.StandardInput.Close();
         try
         {
@@ -50,7 +48,7 @@ internal static class NbdTool
     {
         var process = Start(name, arguments);
         var id = process.Id;
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(Hang.Limit);
         var errors = process.StandardError.ReadToEndAsync(patience.Token);
         process.StandardInput.Close();
         var output = await process.StandardOutput.ReadToEndAsync(patience.Token);

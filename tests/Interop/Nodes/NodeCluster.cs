@@ -97,9 +97,12 @@ sealed class NodeCluster : IAsyncDisposable
     /// <summary>Starts nodes at once and waits until every one of them holds its host id.</summary>
     public async Task<TestNode[]> StartAsync(params int[] hostIds) => await Task.WhenAll(hostIds.Select(id => StartAsync(id)));
 
-    public async Task<TestNode> StartAsync(int hostId, params string[] more)
+    public Task<TestNode> StartAsync(int hostId, params string[] more) => StartAtAsync(port: 0, hostId, more);
+
+    /// <param name="port">Of its API; 0 lets the kernel choose.</param>
+    public async Task<TestNode> StartAtAsync(int port, int hostId, string[] more)
     {
-        var process = await Children.StartAsync($"host{hostId}", CliSpm.Program, [.. Arguments(hostId), .. more]);
+        var process = await Children.StartAsync($"host{hostId}", CliSpm.Program, [.. Arguments(hostId, port: port), .. more]);
         var node = new TestNode(this, hostId, process, more);
         lock (nodes)
         {
@@ -109,10 +112,10 @@ sealed class NodeCluster : IAsyncDisposable
         return node;
     }
 
-    public IEnumerable<string> Arguments(int hostId, string? name = null, string? state = null, string? lun = null) =>
+    public IEnumerable<string> Arguments(int hostId, string? name = null, string? state = null, string? lun = null, int port = 0) =>
     [
         "node", "--config", Configuration(hostId), "--lun", lun ?? Lun, "--host-id", $"{hostId}", "--name", name ?? $"host{hostId}",
-        "--listen", "127.0.0.1:0", "--state", state ?? StateOf(hostId),
+        "--listen", $"127.0.0.1:{port}", "--state", state ?? StateOf(hostId),
     ];
 
     public string StateOf(int hostId) => run.At($"{hostId}");

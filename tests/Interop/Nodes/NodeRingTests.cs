@@ -11,8 +11,6 @@ namespace OvirtSpm.Interop.Nodes;
 [Trait("suite", "guests")]
 public sealed class NodeRingTests
 {
-    static readonly TimeSpan Patience = Hang.Limit;
-
     [Fact]
     public async Task R7_R8_a_write_that_hangs_in_a_ring_keeps_its_volume_and_the_lock_of_its_killed_node()
     {
@@ -40,7 +38,7 @@ public sealed class NodeRingTests
         Assert.Contains("1 writes have not returned", kept.Errors);
         await Assert.ThrowsAnyAsync<IOException>(() => writing);
 
-        await node.KillAsync().WaitAsync(Patience);
+        await node.KillAsync().WaitAsync(Hang.Limit);
         var early = await cluster.SpmAsync([.. cluster.Arguments(1), "--device", second.Path]);
         Assert.Contains("another process on this machine has used host id 1", early.Errors);
         Assert.DoesNotContain("serving volume", early.Errors);

@@ -49,7 +49,6 @@ sealed class TestNode(NodeCluster cluster, int hostId, ChildProcess process, str
         });
     }
 
-
     public void Kill() => process.Kill();
 
     public async Task KillAsync()
@@ -84,10 +83,11 @@ sealed class TestNode(NodeCluster cluster, int hostId, ChildProcess process, str
     }
 
     /// <summary>The same node again: same host id, name and state.</summary>
-    public async Task<TestNode> RestartAsync()
+    /// <param name="keepsPort">For a node that another pool knows by its address. Within a pool the LUN tells the new one.</param>
+    public async Task<TestNode> RestartAsync(bool keepsPort = false)
     {
         File.Delete(Path.Combine(cluster.StateOf(hostId), "url"));
-        return await cluster.StartAsync(hostId, more);
+        return await cluster.StartAtAsync(keepsPort ? new Uri(Url).Port : 0, hostId, more);
     }
 
     void Signal(int signal) => Assert.True(

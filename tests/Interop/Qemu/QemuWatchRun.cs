@@ -8,8 +8,6 @@ namespace OvirtSpm.Interop.Qemu;
 /// <summary>The watch under test, running against a real QEMU; waits for states by its own notifications.</summary>
 internal sealed class QemuWatchRun : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = Hang.Limit;
-
     private readonly CancellationTokenSource stop = new();
     private readonly Meter meter = new(MonitorInstruments.MeterName);
     private readonly MeterListener listener = new();
@@ -65,11 +63,11 @@ internal sealed class QemuWatchRun : IAsyncDisposable
         try
         {
             Check(Watch.State);
-            await reached.Task.WaitAsync(Patience);
+            await reached.Task.WaitAsync(Hang.Limit);
         }
         catch (TimeoutException)
         {
-            Assert.Fail($"not {what} within {Patience.TotalSeconds} s: {Watch.State} {string.Join(' ', Watch.State.Disks)}");
+            Assert.Fail($"not {what} within {Hang.Limit.TotalSeconds} s: {Watch.State} {string.Join(' ', Watch.State.Disks)}");
         }
         finally
         {

@@ -44,7 +44,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         stop.Cancel();
-        await running.WaitAsync(TimeSpan.FromSeconds(30));
+        await running.WaitAsync(Hang.Limit);
         listener.Dispose();
         meter.Dispose();
     }

@@ -108,9 +108,9 @@ public abstract class ClusterTransportContract
         });
         using var stop = new CancellationTokenSource();
         var asking = Transport.ExtendAsync(address, request, stop.Token);
-        await asked.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        await asked.Task.WaitAsync(Hang.Limit);
         await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking.WaitAsync(TimeSpan.FromSeconds(20)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking.WaitAsync(Hang.Limit));
         held.SetResult();
     }
 

@@ -28,7 +28,7 @@ public sealed class RemoteTransferTests
         Assert.Equal(source.Bytes, node.Disks.Disk.Bytes);
         Assert.Equal((Size, request.Volume), (Assert.Single(node.Disks.Announced).SizeBytes, node.Disks.Announced[0].Volume.Volume));
         Assert.Equal(1, reported[^1]);
-        await node.In.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await node.In.WaitAsync(Hang.Limit, TestContext.Current.CancellationToken);
     }
 
     [Fact]

@@ -31,7 +31,7 @@ public sealed class TransferApiTests
         Assert.Equal((Size, 0), ((await served.StatusAsync()).ReceivedBytes, (await served.StatusAsync()).Missing.Count));
         Assert.Equal(HttpStatusCode.OK, await served.PatchAsync("""{"op":"flush"}"""));
         Assert.Equal(HttpStatusCode.OK, (await served.FinishAsync()).Status);
-        await served.In.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await served.In.WaitAsync(Hang.Limit, TestContext.Current.CancellationToken);
         Assert.Equal([.. content[..300_000], .. new byte[400_000], .. content[700_000..]], served.Disk.Bytes);
         Assert.Equal(HttpStatusCode.Conflict, await served.PutAsync(0, content.AsMemory(0, 10)));
     }
@@ -116,12 +116,12 @@ public sealed class TransferApiTests
             return go.Task;
         };
         var put = served.PutAsync(null, content.AsMemory(0, 100));
-        await writing.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await writing.Task.WaitAsync(Hang.Limit, TestContext.Current.CancellationToken);
         await served.Stop.CancelAsync();
         Assert.False(served.In.IsCompleted);
         go.SetResult();
         Assert.Equal(HttpStatusCode.OK, await put);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => served.In.WaitAsync(TimeSpan.FromSeconds(30)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => served.In.WaitAsync(Hang.Limit));
         Assert.Equal(HttpStatusCode.Conflict, await served.PutAsync(null, content.AsMemory(0, 100)));
     }
 

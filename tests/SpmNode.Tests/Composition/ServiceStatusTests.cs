@@ -16,7 +16,7 @@ public sealed class ServiceStatusTests
             Assert.False(waiting.IsCompleted);
             Assert.Equal([$"STATUS=waits for its LUN: {lun} does not exist"], systemd.Told);
             File.WriteAllText(lun, "");
-            Assert.True(await waiting.WaitAsync(TimeSpan.FromSeconds(20)));
+            Assert.True(await waiting.WaitAsync(Hang.Limit));
         }
         finally
         {
@@ -30,7 +30,7 @@ public sealed class ServiceStatusTests
         using var stop = new CancellationTokenSource();
         var waiting = new ServiceStatus(new Systemd(IsEnabled: true), new ListLogger()).AwaitAsync(() => "away", stop.Token);
         await stop.CancelAsync();
-        Assert.False(await waiting.WaitAsync(TimeSpan.FromSeconds(20)));
+        Assert.False(await waiting.WaitAsync(Hang.Limit));
     }
 
     /// He sees at once that he mistyped its path.

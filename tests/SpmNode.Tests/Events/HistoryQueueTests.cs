@@ -99,11 +99,12 @@ public sealed class HistoryQueueTests : IEventNotices
         var volume = await term.CreateAsync(bytes: 8L << 30);
         for (var size = 2; size < 20; size++)
         {
-            await term.Extension.ExtendAsync(new ExtendVolumeRequest((long)size << 27, null, null, null) { Volume = $"{volume}" }).WaitAsync(TimeSpan.FromSeconds(10));
+            await term.Extension.ExtendAsync(new ExtendVolumeRequest((long)size << 27, null, null, null) { Volume = $"{volume}" })
+                .WaitAsync(Hang.Limit);
             queue.Note(PoolEvent.Of(EventKind.Operator, $"extend {size}"));
         }
         term.Term.Fence.Close("the term ended");
-        await term.EndAsync().WaitAsync(TimeSpan.FromSeconds(10));
+        await term.EndAsync().WaitAsync(Hang.Limit);
         Assert.Equal((19, 1), (queue.Waiting.Count, hung));
         hanging.SetResult();
     }

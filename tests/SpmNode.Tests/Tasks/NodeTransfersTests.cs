@@ -23,7 +23,7 @@ public sealed class NodeTransfersTests
         var transfers = Transfers();
         foreach (var begin in new[] { () => transfers.BeginUploadAsync(new UploadRequest(1 << 20, volume)), () => transfers.BeginDownloadAsync("v", Id) })
         {
-            var refused = await Assert.ThrowsAsync<Refusal>(() => begin().WaitAsync(TimeSpan.FromSeconds(30)));
+            var refused = await Assert.ThrowsAsync<Refusal>(() => begin().WaitAsync(Hang.Limit));
             Assert.Equal(RefusalCode.Conflict, refused.Code);
             Assert.Contains("of kind copy", refused.Message, StringComparison.Ordinal);
         }

@@ -62,7 +62,7 @@ public sealed class DiskTemplateTests
         node.LeaderUrl = served.Url;
         Assert.Equal(disks.Disk.Bytes, await File.ReadAllBytesAsync(await folder.CopyAsync(address, "")));
         // The node is told that nobody reads any more.
-        await open.Out.WaitAsync(TimeSpan.FromSeconds(30));
+        await open.Out.WaitAsync(Hang.Limit);
         await ending.CancelAsync();
     }
 
@@ -114,10 +114,10 @@ public sealed class DiskTemplateTests
         var port = folder.Relay(folder.Serve(folder.MakeDisk("disk"), "raw", "disk"), saidBytes, closes: false);
         using var stop = new CancellationTokenSource();
         var copying = folder.CopyAsync($"nbd://127.0.0.1:{port}/disk", "raw", stop: stop.Token);
-        await folder.Silence.WaitAsync(TimeSpan.FromSeconds(30));
+        await folder.Silence.WaitAsync(Hang.Limit);
         Assert.False(copying.IsCompleted);
         stop.Cancel();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => copying.WaitAsync(TimeSpan.FromSeconds(30)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => copying.WaitAsync(Hang.Limit));
         Assert.Empty(folder.Programs());
     }
 
