@@ -19,7 +19,7 @@ policy_mark='# placed by ovirt-spm while it installs packages'
 declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-utils [qemu-storage-daemon]=qemu-system-common [lvs]=lvm2
     [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
-    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils)
+    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd)
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
@@ -143,14 +143,14 @@ unpack_iscsi() {
 # The server of NFS for a virtual host: it would start here, too, so it is only unpacked.
 unpack_nfs() {
     local target=$tools/lab/nfs temporary=$tools/nfs.$$ packages
-    [[ -x $target/usr/sbin/rpc.nfsd ]] && return 0
-    rm -rf "$tools"/nfs.[0-9]*
+    [[ -x $target/usr/sbin/rpc.nfsd && -f $target/etc/services ]] && return 0
+    rm -rf "$target" "$tools"/nfs.[0-9]*
     mkdir -p "$temporary" || return 1
     packages=$(LC_ALL=C apt-cache depends nfs-kernel-server libwrap0 libtirpc3 2>/dev/null |
         awk '$1 == "Depends:" && $2 ~ /^lib(event|nsl|sqlite|tirpc|wrap)/ { print $2 }' | sort -u)
     [[ -n $packages ]] || return 1
     # shellcheck disable=SC2086 # one word per package
-    (cd "$temporary" && download nfs-kernel-server $packages &&
+    (cd "$temporary" && download nfs-kernel-server netbase $packages &&
         for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -rf ./*.deb usr/share) || return 1
     [[ -x $temporary/usr/sbin/rpc.nfsd ]] && mv -T "$temporary" "$target"
 }

@@ -70,7 +70,7 @@ internal sealed class LabShare : IAsyncDisposable
         mount /dev/sda {Exported}
         mount -t nfsd nfsd /proc/fs/nfsd
         mount -t rpc_pipefs rpc_pipefs /var/lib/nfs/rpc_pipefs
-        cp {Root}/etc/netconfig /etc/
+        for file in netconfig services protocols rpc; do cp {Root}/etc/$file /etc/; done
         echo '{Exported} *(rw,sync,no_root_squash,no_subtree_check,fsid=0)' >/etc/exports
         touch /var/lib/nfs/etab /var/lib/nfs/rmtab
         exportfs -a
