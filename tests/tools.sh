@@ -181,6 +181,7 @@ prepare_tools() {
     exec 6>"$tools/lock"
     flock 6
 
+    [[ $asked == *' kernel '* ]] && set -- "$@" xz
     missing=$(missing_commands "$@")
     if [[ -n $missing ]] && on_debian && ((EUID == 0)); then
         packages=$(for command in $missing; do printf '%s\n' "${package_of[$command]}"; done | sort -u | tr '\n' ' ')
