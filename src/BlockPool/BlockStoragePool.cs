@@ -38,6 +38,7 @@ sealed class BlockStoragePool : ILeadingPool
     readonly VolumeGroupWork work;
     readonly ImageChanges images;
     readonly ImageExport export;
+    readonly ImageDrift drift;
     readonly LiveOperations live;
     readonly DeviceAddition devices;
     readonly RequestDeduplicator requests;
@@ -61,6 +62,7 @@ sealed class BlockStoragePool : ILeadingPool
         extension = new VolumeExtension(term, maps, () => membership.Generation, imager, WriterOfAsync);
         images = new ImageChanges(work, imager, GrowthPolicy.Default);
         export = new ImageExport(work, imager, GrowthPolicy.Default);
+        drift = new ImageDrift(work, imager);
         live = new LiveOperations(work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
         recovery = new OperationRecovery(
             term.Journal, term.Fence,
@@ -92,8 +94,12 @@ sealed class BlockStoragePool : ILeadingPool
             .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));
     }
 
-    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
-        handlers.AnswerAsync(request, progress, stop);
+    public async Task<TReply> AskAsync<TReply>(
+        IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        await drift.BeforeAsync(request);
+        return await handlers.AnswerAsync(request, progress, stop);
+    }
 
     /// <inheritdoc cref="GrantChanges.SetAuthorityAsync"/>
     public Task SetAuthorityAsync(byte[] certificate, string? replaces) => grants.SetAuthorityAsync(certificate, replaces);

@@ -31,4 +31,7 @@ interface IVolumeImager
     /// <param name="done">Told the bytes of each step.</param>
     /// <returns>Devices that take no discards, by their names.</returns>
     Task<IReadOnlyList<string>> DiscardAsync(IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Action<long>? done = null);
+
+    /// <returns>The virtual size in the header of a cow image; null if the header cannot be read.</returns>
+    Task<long?> CapacityAsync(ImageLayer image) => Task.FromResult<long?>(null);
 }

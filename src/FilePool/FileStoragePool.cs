@@ -26,6 +26,7 @@ sealed class FileStoragePool : ILeadingPool
     readonly FileRemoval removal;
     readonly ImageChanges images;
     readonly ImageExport export;
+    readonly ImageDrift drift;
     readonly LiveOperations live;
     readonly RequestDeduplicator requests;
     readonly OperationRecovery recovery;
@@ -43,6 +44,7 @@ sealed class FileStoragePool : ILeadingPool
         creation = new FileCreation(term, work, imager, choice, clock);
         images = new ImageChanges(work, imager, GrowthPolicy.Default);
         export = new ImageExport(work, imager, GrowthPolicy.Default);
+        drift = new ImageDrift(work, imager);
         live = new LiveOperations(work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
         recovery = new OperationRecovery(
             term.Journal, term.Fence,
@@ -71,8 +73,12 @@ sealed class FileStoragePool : ILeadingPool
     /// <summary>What it answers.</summary>
     public IEnumerable<Type> Answered => handlers.Answered;
 
-    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
-        handlers.AnswerAsync(request, progress, stop);
+    public async Task<TReply> AskAsync<TReply>(
+        IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        await drift.BeforeAsync(request);
+        return await handlers.AnswerAsync(request, progress, stop);
+    }
 
     public PoolSpace Space() => FileSpaceRules.Of(term.Space, term.Settings.Space, FileSpaceRules.Promised(term.Volumes.All));
 

@@ -36,6 +36,7 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
     /// <summary>R10: with an entry in the activation map, unless nobody can write it: what is read is one moment of the disk.</summary>
     async Task<T> OnChainAsync<T>(string reference, Func<IReadOnlyList<VolumeInfo>, Task<T>> act)
     {
+        await new ImageDrift(work, imager).BeforeAsync(reference);
         var origin = ImageOrigin.Copy(reference, work);
         await using var kept = await origin.KeepAsync(work);
         origin.Recheck(work);

@@ -38,6 +38,9 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
 
     public abstract ImageLayer Layer(VolumeInfo volume);
 
+    /// <exception cref="Refusal">Another program has put an overlay on it, which has the newer data.</exception>
+    public virtual Task RefuseCoveredAsync(VolumeInfo volume) => Task.CompletedTask;
+
     /// <exception cref="Refusal">Over-commit does not allow that it may need so much.</exception>
     public abstract IDisposable Promise(Guid volume, long bytes, string what);
 

@@ -15,6 +15,7 @@ sealed class LiveOperations
     readonly ImageWork work;
     readonly LiveMarking marking;
     readonly LiveConclusion conclusion;
+    readonly ImageDrift drift;
     readonly IChoice choice;
     readonly TimeProvider clock;
     readonly ILogger log;
@@ -29,9 +30,10 @@ sealed class LiveOperations
         (this.work, this.choice, this.clock, this.log) = (work, choice, clock, log);
         marking = new LiveMarking(work, create);
         conclusion = new LiveConclusion(work, imager, new VerdictStore(ground));
+        drift = new ImageDrift(work, imager);
     }
 
-    StoppedSnapshots Stopped => new(work, marking, conclusion, choice);
+    StoppedSnapshots Stopped => new(work, marking, conclusion, drift, choice);
 
     public async Task<LiveStepReply> StepAsync(LiveStep step)
     {

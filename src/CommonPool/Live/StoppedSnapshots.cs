@@ -6,7 +6,7 @@ using OvirtSpm.Volumes.Volume;
 namespace OvirtSpm.CommonPool.Live;
 
 /// <summary>Snapshots of disks that no guest uses, up to their verdict. <see cref="LiveConclusion"/> does the rest.</summary>
-sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusion conclusion, IChoice choice)
+sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IChoice choice)
 {
     /// <returns>The new top of the first disk.</returns>
     public async Task<Guid> TakeAsync(VolumeChange.Freeze asked, ulong operation)
@@ -22,6 +22,12 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
         ImageWork.Expect(disks[0], asked.ExpectedGeneration);
         disks.ForEach(disk => SnapshotList.CheckNew(disk, work.Volumes, mark.Text));
         await using var hold = await work.HoldAsync(disks);
+        foreach (var disk in disks)
+        {
+            // Under the hold: no QEMU can change the image any more.
+            await work.RefuseCoveredAsync(disk);
+            await drift.FollowAsync(work.Find(disk.Name));
+        }
         var tops = await Task.WhenAll(disks.Select(disk => marking.OverlayAsync(new NewLayer(disk.Uuid, RandomIdentity.Guid(choice), 0), disk, mark)));
         await conclusion.NameSnapshotAsync(tops[0]);
         return tops[0].Uuid;
@@ -45,6 +51,7 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
         }
         var mark = new LiveMark(LiveKind.Revert, 0, operation, disk.Name);
         await using var hold = await work.HoldAsync(newer);
+        await drift.FollowAsync(work.Find(snapshot.Name));
         var top = await marking.OverlayAsync(new NewLayer(snapshot.Uuid, RandomIdentity.Guid(choice), 0), disk, mark);
         await conclusion.GiveUpAsync(disk, mark);
         return top.Uuid;

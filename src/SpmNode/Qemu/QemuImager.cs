@@ -3,6 +3,7 @@ using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
+using OvirtSpm.Volumes.Qcow2;
 using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.SpmNode.Qemu;
@@ -21,6 +22,19 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
     public IImageTransfer Transfer { get; } = new QemuTransfer(space, server, scratch, clock);
 
     public IImageTool Content { get; } = new QemuImageTool(space, server, scratch, clock);
+
+    public async Task<long?> CapacityAsync(ImageLayer image)
+    {
+        using var open = space.Open(image.Volume);
+        try
+        {
+            return (await Qcow2Image.OpenAsync(new VolumeImage(ServedLayers.Table(space, image)))).Header.VirtualSizeBytes;
+        }
+        catch (Qcow2Refused)
+        {
+            return null;
+        }
+    }
 
     public async Task CreateCowAsync(string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null)
     {
