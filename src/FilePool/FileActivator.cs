@@ -97,6 +97,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                     throw Refusal.Conflict($"volume {layer.Info.Name} cannot be used: {fault}.");
                 }
             }
+            await ForeignOverlay.RefuseAsync(domain.Storage, settled[0]);
             // R12: read again, since the storage may have kept us waiting past the deadline.
             RefuseWithoutHostId();
             active = active.AddRange(added.Select(there => KeyValuePair.Create(there.Volume, there)));

@@ -31,7 +31,9 @@ static class ShareCheck
             var volumes = await storage.VolumesAsync();
             foreach (var volume in volumes.All)
             {
-                var problems = volume.Problems.Select(problem => problem.Text).Concat(await HeaderFaultAsync(storage, volumes.File(volume.Uuid)!, volume) is { } fault ? [fault] : []).ToList();
+                var file = volumes.File(volume.Uuid)!;
+                var fault = await HeaderFaultAsync(storage, file, volume) ?? await ForeignOverlay.FaultAsync(storage, file);
+                var problems = volume.Problems.Select(problem => problem.Text).Append(fault).OfType<string>().ToList();
                 findings.Add(new(problems.Count == 0, "volume", problems.Count == 0 ? volume.Name : $"{volume.Name}: {string.Join("; ", problems)}"));
             }
         }

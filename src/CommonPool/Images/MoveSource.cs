@@ -71,6 +71,7 @@ abstract class MoveSource(ImageWork work) : IMoveSource
                 {
                     throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed meanwhile; check it and try again.");
                 }
+                await work.RefuseCoveredAsync(now[0]);
                 await copy(new Leaving(this, await DescribeAsync(now), now));
                 going = await LetGoAsync(now);
             }

@@ -7,7 +7,11 @@ namespace OvirtSpm.Monitor.Guests;
 /// <param name="NodeName">The node the device uses: the format node, not the one that carries the threshold.</param>
 /// <param name="IoStatus">ok, nospace or failed; empty for devices that do not keep one.</param>
 /// <param name="FileName">What is open under it, as in <see cref="NodeDescription.FileName"/>.</param>
-public sealed record DeviceStatus(string Name, string NodeName, string IoStatus, string FileName = "", bool ReadOnly = false);
+public sealed record DeviceStatus(string Name, string NodeName, string IoStatus, string FileName = "", bool ReadOnly = false)
+{
+    /// <summary>The size that the guest sees.</summary>
+    public long VirtualBytes { get; init; }
+}
 
 /// <summary>Everything one look at a guest's block layer tells.</summary>
 /// <param name="RunStatus">running, io-error, paused…</param>
@@ -18,6 +22,9 @@ public sealed record BlockLook(
     string RunStatus, IReadOnlyDictionary<string, NodeDescription> Nodes, IReadOnlyDictionary<string, long> HighestBytes,
     IReadOnlyDictionary<string, string> Below, IReadOnlyList<DeviceStatus> Devices)
 {
+    /// <summary>Node of a device → the file names of the images below its top image.</summary>
+    public ILookup<string, string> Backing { get; private init; } = BackingOf(default);
+
     /// <summary>None of these commands drains a node, so they answer while a write is held (R16).</summary>
     /// <param name="last">The look before this one; null for the first.</param>
     /// <exception cref="QmpCommandException">QEMU refused one of them.</exception>
@@ -59,7 +66,7 @@ public sealed record BlockLook(
             if (node.Member("parent")?.Text("node-name") is { Length: > 0 } under)
                 below[name] = under;
         }
-        return new(status.Text("status") ?? "unknown", byName, highest, below, ReadDevices(devices));
+        return new(status.Text("status") ?? "unknown", byName, highest, below, ReadDevices(devices)) { Backing = BackingOf(devices) };
     }
 
     /// <summary>Follows the links down to the node whose offsets are offsets in the volume.</summary>
@@ -76,8 +83,20 @@ public sealed record BlockLook(
         .. devices.Items().Select(device => new DeviceStatus(
             device.Text("device") is { Length: > 0 } name ? name : device.Text("qdev") ?? "?",
             device.Member("inserted")?.Text("node-name") ?? "", device.Text("io-status") ?? "",
-            device.Member("inserted")?.Text("file") ?? "", device.Member("inserted")?.Flag("ro") ?? false)),
+            device.Member("inserted")?.Text("file") ?? "", device.Member("inserted")?.Flag("ro") ?? false)
+        {
+            VirtualBytes = device.Member("inserted")?.Member("image")?.Number("virtual-size") ?? 0,
+        }),
     ];
+
+    private static ILookup<string, string> BackingOf(JsonElement devices)
+    {
+        List<(string Node, string File)> found = [];
+        foreach (var inserted in devices.Items().Select(device => device.Member("inserted")).OfType<JsonElement>())
+            for (var at = inserted.Member("image")?.Member("backing-image"); at is { } image; at = image.Member("backing-image"))
+                found.Add((inserted.Text("node-name") ?? "", image.Text("filename") ?? ""));
+        return found.ToLookup(one => one.Node, one => one.File);
+    }
 
     /// <summary>The nodes of the last look that are still there, and what new devices tell of theirs; thresholds are not known.</summary>
     private BlockLook WithNodesOf(BlockLook? last)

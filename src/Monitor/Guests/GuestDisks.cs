@@ -17,6 +17,12 @@ internal sealed class GuestDisks(
 
     public bool AllPausedHaveSpace => disks.All(disk => !disk.FoundPaused && (!disk.Attached || disk.Watch.HasSpace));
 
+    /// <summary>The size that the guest sees of each volume that is the top of a disk.</summary>
+    public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; private set; } = new Dictionary<VolumeKey, long>();
+
+    /// <summary>The uppermost volume of each disk that is written through an image which is no volume.</summary>
+    public IReadOnlyList<VolumeKey> Covered { get; private set; } = [];
+
     public DiskState[] Snapshot() => [.. disks.Select(disk => disk.Snapshot)];
 
     /// <summary>Null when it is none of ours. A pause this loop has not heard of yet has not been given space yet either.</summary>
@@ -106,6 +112,24 @@ internal sealed class GuestDisks(
                 disk.ThresholdTouched ? null : look.Nodes[disk.NodeName].WriteThresholdBytes));
         if (pausesHold)
             ApplyPauses(look);
+        ReadTops(look);
+    }
+
+    private void ReadTops(BlockLook look)
+    {
+        Dictionary<VolumeKey, long> sizes = [];
+        List<VolumeKey> covered = [];
+        foreach (var device in look.Devices.Where(device => !device.ReadOnly))
+        {
+            if (look.Nodes.GetValueOrDefault(BlockLook.Bottom(below, device.NodeName)) is not { } top)
+                continue;
+            if (findVolume(top) is { } volume)
+                sizes[volume] = device.VirtualBytes;
+            else
+                covered.AddRange(look.Backing[device.NodeName]
+                    .Select(file => findVolume(NodeDescription.UnderDevice("", file, readOnly: true))).OfType<VolumeKey>().Take(1));
+        }
+        (VirtualBytes, Covered) = (sizes, covered);
     }
 
     public void ForgetSizes()

@@ -1,3 +1,5 @@
+using OvirtSpm.Monitor.Watermark;
+
 namespace OvirtSpm.Monitor.Guests;
 
 /// <summary>One guest as its watch sees it.</summary>
@@ -8,4 +10,11 @@ namespace OvirtSpm.Monitor.Guests;
 /// <param name="StandsOnError">QEMU stopped it because I/O on a disk of this pool failed, and it stands.</param>
 public sealed record GuestState(
     string Name, bool Connected, string RunStatus, string Detail, long Sessions, IReadOnlyList<DiskState> Disks, PausePolicy Policy,
-    bool StandsOnError);
+    bool StandsOnError)
+{
+    /// <inheritdoc cref="GuestDisks.VirtualBytes"/>
+    public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; init; } = new Dictionary<VolumeKey, long>();
+
+    /// <inheritdoc cref="GuestDisks.Covered"/>
+    public IReadOnlyList<VolumeKey> Covered { get; init; } = [];
+}

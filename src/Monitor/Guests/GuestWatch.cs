@@ -98,7 +98,11 @@ public sealed partial class GuestWatch
     {
         var connected = session is not null && looked;
         var words = session is null ? killed.Length > 0 ? killed : connection.Trouble : lookTrouble.Length > 0 ? lookTrouble : resumeTrouble;
-        state = new(name, connected, session is null ? "unknown" : runStatus, words, sessions, disks.Snapshot(), pause.Policy, pause.Stands);
+        state = new(name, connected, session is null ? "unknown" : runStatus, words, sessions, disks.Snapshot(), pause.Policy, pause.Stands)
+        {
+            VirtualBytes = disks.VirtualBytes,
+            Covered = disks.Covered,
+        };
         Changed?.Invoke(state);
     }
 

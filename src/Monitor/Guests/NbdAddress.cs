@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Monitor.Guests;
 
@@ -25,11 +26,11 @@ public static class NbdAddress
             return fileName;
         try
         {
-            using var document = JsonDocument.Parse(fileName[5..]);
+            using var document = JsonDocument.Parse(fileName[5..], QmpParser.Deep);
             var at = document.RootElement;
             while (at.Member("file") is { ValueKind: JsonValueKind.Object } below)
                 at = below;
-            return at.Text("driver") == "host_device" ? at.Text("filename") ?? "" : $"json:{at.GetRawText()}";
+            return at.Text("driver") is "host_device" or "file" ? at.Text("filename") ?? "" : $"json:{at.GetRawText()}";
         }
         catch (JsonException)
         {
@@ -41,7 +42,7 @@ public static class NbdAddress
     {
         try
         {
-            using var document = JsonDocument.Parse(json);
+            using var document = JsonDocument.Parse(json, QmpParser.Deep);
             var root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Object)
                 return null;

@@ -5,8 +5,8 @@ public sealed record QmpLimits
 {
     public static readonly QmpLimits Default = new();
 
-    /// <summary>Longest message. Measured: QEMU 7.2 needs about 1.1 KiB per block node in its longest reply.</summary>
-    public int MessageBytes { get; init; } = 8 * 1024 * 1024;
+    /// <summary>Longest message. It grows with the square of a chain's length: each image's name can list all images below it.</summary>
+    public int MessageBytes { get; init; } = 128 * 1024 * 1024;
 
     /// <summary>Events nobody has taken yet. One more ends the session: a dropped event would be a threshold missed,
     /// while a new session reads the state of every disk again.</summary>

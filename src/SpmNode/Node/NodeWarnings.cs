@@ -44,6 +44,16 @@ static class NodeWarnings
         {
             Add(Bad, $"guest '{guest.Name}' stands on a storage error{(guest.Why is { } why ? $": {why}" : "")}");
         }
+        foreach (var (asked, watch) in node.Guests.Watches())
+        {
+            // An overlay on a volume that was activated read-only takes nothing out of the pool.
+            foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
+                .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))
+            {
+                Add(Bad, $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data are not in the "
+                    + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'");
+            }
+        }
         Add(Note, node.SleepWatch?.Problem);
         if (space is { } now && node.Space is { } monitor)
         {

@@ -25,7 +25,10 @@ public class BlockLookTests
         Assert.Equal("vol1-nbd", BlockLook.Bottom(look.Below, "vol1"));
         Assert.Equal("vol1-nbd", BlockLook.Bottom(look.Below, "vol1-nbd"));
         Assert.Equal("unknown", BlockLook.Bottom(look.Below, "unknown"));
-        Assert.Contains(new DeviceStatus("/machine/peripheral/disk0/virtio-backend", "vol1", "failed", "nbd+unix:///vol1?socket=/run/nbd.sock", false), look.Devices);
+        Assert.Equal(1 << 20, look.Devices[0].VirtualBytes);
+        Assert.Contains(
+            new DeviceStatus("/machine/peripheral/disk0/virtio-backend", "vol1", "failed", "nbd+unix:///vol1?socket=/run/nbd.sock", false),
+            look.Devices.Select(device => device with { VirtualBytes = 0 }));
     }
 
     /// As QEMU 7.2 prints "driver=host_device,filename=/dev/loop1" and a raw node on it: the upper one repeats the name.
