@@ -3,6 +3,7 @@ using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.SpmNode.Live.Flows;
+using OvirtSpm.Volumes.Sizes;
 using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.SpmNode.Live;
@@ -18,6 +19,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     /// <summary>The SPM ends within 9 s what nobody uses.</summary>
     static readonly TimeSpan ActivationPatience = TimeSpan.FromSeconds(15);
 
+    readonly Dictionary<Guid, long> checkedSizes = [];
     ulong announced;
     (long Ends, string Disks) seen = (0, "");
 
@@ -97,6 +99,42 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
             tasks.HasMetMark = false;
             await MergeOnAsync([.. disks.Select(disk => disk.Volume)], await AdoptMarksAsync());
             seen = now;
+        }
+        await FollowSizesAsync();
+    }
+
+    /// <summary>Records the size of disks that another program has grown in QEMU, so that their volumes can grow, too.</summary>
+    async Task FollowSizesAsync()
+    {
+        var sizes = host.Guests.Watches().Select(one => one.Watch.State).Where(state => state.Connected)
+            .SelectMany(state => state.VirtualBytes).Select(disk => (disk.Key.Volume, Bytes: disk.Value)).ToList();
+        checkedSizes.Keys.Except(sizes.Select(disk => disk.Volume)).ToList().ForEach(gone => checkedSizes.Remove(gone));
+        var changed = sizes.FindAll(disk => checkedSizes.GetValueOrDefault(disk.Volume) != disk.Bytes);
+        if (changed is [] || host.WhyNoSwitch([]) is not null)
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        foreach (var (uuid, bytes) in changed)
+        {
+            try
+            {
+                if (all.FirstOrDefault(volume => volume.Uuid == uuid)?.Slot is { Format: VolumeFormat.Cow } slot
+                    && (slot.CapacityBytes < bytes || host.Find(uuid)?.MaximumBytes < bytes))
+                {
+                    var begun = await tasks.BeginAsync(new GuestWork.Resize(bytes) { Disks = [$"{uuid}"] });
+                    host.Log.Say($"QEMU has grown volume {uuid} to {SizeText.Format(bytes)}; task {begun.Task} records the size");
+                }
+            }
+            catch (Refusal later) when (later.Reason == LiveMarks.Busy || later.Code == RefusalCode.Unavailable)
+            {
+                continue;
+            }
+            catch (Refusal refused)
+            {
+                host.Log.Warn($"QEMU has grown volume {uuid}, and its size cannot be recorded: {refused.Message}");
+            }
+            checkedSizes[uuid] = bytes;
         }
     }
 

@@ -29,6 +29,11 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var image = (await guest.GraphAsync()).Images.FirstOrDefault(open => guest.VolumeOf(open) == volume.Uuid);
         try
         {
+            if (image?.SizeBytes >= volume.Slot!.CapacityBytes)
+            {
+                // Another program has resized the image; only this host's limit is still the old one.
+                await Host.Volumes.TurnAsync(volume.Uuid, LayerUse.Top);
+            }
             // QEMU would make it smaller without a word.
             if (image?.SizeBytes < volume.Slot!.CapacityBytes && !Work.IsCancelled)
             {
