@@ -44,7 +44,10 @@ sealed partial class FileActivator
                     throw Refusal.Conflict($"volume {volume} is active on host id {other.HostId}; deactivate it there first.");
                 }
             }
-            active = active.SetItem(volume, new ActiveFile(await ReadAsync(volume), entry) { IsBelow = use != LayerUse.Top });
+            var file = await ReadAsync(volume);
+            // Only now, when QEMU has switched: an NFS server may check the mode at every write.
+            await (use == LayerUse.Below ? protection.SetAsync([file]) : protection.LiftAsync(file));
+            active = active.SetItem(volume, new ActiveFile(file, entry) { IsBelow = use != LayerUse.Top });
         }
         catch
         {

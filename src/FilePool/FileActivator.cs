@@ -29,6 +29,7 @@ sealed record ActiveFile(FileVolume File, VolumeUser Entry)
 sealed partial class FileActivator(FileDomain domain, Membership membership, VolumeUses uses)
 {
     readonly SemaphoreSlim changing = new(1);
+    readonly WriteProtection protection = new(domain.Share, membership);
     ImmutableDictionary<Guid, ActiveFile> active = ImmutableDictionary<Guid, ActiveFile>.Empty;
 
     public IEnumerable<ActiveFile> Active => active.Values;
@@ -98,6 +99,8 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 }
             }
             await ForeignOverlay.RefuseAsync(domain.Storage, settled[0]);
+            await protection.SetAsync(settled.Skip(1));
+            await (use == VolumeUse.Read ? Task.CompletedTask : protection.LiftAsync(settled[0]));
             // R12: read again, since the storage may have kept us waiting past the deadline.
             RefuseWithoutHostId();
             active = active.AddRange(added.Select(there => KeyValuePair.Create(there.Volume, there)));

@@ -61,6 +61,10 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
         try
         {
             await new ImageLabels(work()).ChildLeftAsync(volume.Parent);
+            if (term.Volumes.File(volume.Parent) is { Info.Slot.Role: VolumeRole.Leaf } top)
+            {
+                await work().Protection.LiftAsync(top);
+            }
             return true;
         }
         catch (Exception later) when (later is IOException or Refusal)

@@ -29,8 +29,17 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
     /// <summary>F2: a program on whatever host has it open.</summary>
     public bool IsOpen(FileVolume volume)
     {
-        using var file = Share.OpenFile(volume.Path, readOnly: false, Description.BlockSize, 0);
-        return !file.TryLock();
+        try
+        {
+            using var file = Share.OpenFile(volume.Path, readOnly: false, Description.BlockSize, 0);
+            return !file.TryLock();
+        }
+        catch (Exception denied) when (denied is IOException or UnauthorizedAccessException)
+        {
+            // Only root may open a snapshot for writing, and on NFS perhaps not even root.
+            using var file = Share.OpenFile(volume.Path, readOnly: true, Description.BlockSize, 0);
+            return file.IsLockedByOthers();
+        }
     }
 
     /// <summary>Every folder below <c>images</c>, some at a time.</summary>

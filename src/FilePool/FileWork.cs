@@ -23,6 +23,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public FileSpace Space => space;
 
+    public WriteProtection Protection { get; } = new(term.Share, membership);
+
     /// <summary>What is not an operation on images itself.</summary>
     public required Func<VolumeInfo, Task> Remove { get; init; }
 
@@ -86,8 +88,11 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 {
                     continue; // nothing that anybody could have open
                 }
+                await Protection.LiftAsync(
+                    term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile."));
                 holds.Add(space.TryHold(volume.Name, most) ?? throw Refusal.Conflict(
                     $"volume {volume.Name} is open in a program, on whatever host{(others.Count > 0 ? $"; {await NameAsync(others[0].HostId)} had it active" : "")}. End that program. Where a host is gone, the server frees the file within its lease time, usually 90 s."));
+                holds.Locked.Add(volume.Uuid);
                 foreach (var former in others)
                 {
                     // Its host is gone, and nobody has the file open.
@@ -192,6 +197,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         readonly List<VolumeUser> entries = [];
         readonly List<IDisposable> files = [];
 
+        public List<Guid> Locked { get; } = [];
+
         public void Add(VolumeUser entry) => entries.Add(entry);
 
         public void Add(IDisposable file) => files.Add(file);
@@ -201,6 +208,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             // R13: the lock stays until nothing is on its way.
             await work.Space.WhenWritesReturnedAsync();
             files.ForEach(file => file.Dispose());
+            await work.ProtectAsync(Locked);
             foreach (var entry in entries)
             {
                 try
@@ -217,4 +225,18 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     }
 
     VolumeUses Uses => uses;
+
+    /// <summary>Makes those read-only that are parents or templates by now.</summary>
+    async Task ProtectAsync(IEnumerable<Guid> volumes)
+    {
+        try
+        {
+            await Protection.SetAsync(volumes.Select(term.Volumes.File).OfType<FileVolume>()
+                .Where(file => MayWrite() && (file.Info.Slot?.Role == VolumeRole.Shared || ChildrenOf(file.Info).Count > 0)));
+        }
+        catch (IOException)
+        {
+            // The next activation does it.
+        }
+    }
 }

@@ -29,6 +29,9 @@ interface IShare : IDisposable
     /// <exception cref="Contracts.Refusal">There is no space for it.</exception>
     Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false);
 
+    /// <summary>Gives or takes the write permission of owner and group. Does nothing where the file system does not allow that.</summary>
+    Task SetWritableAsync(string path, bool isWritable);
+
     /// <summary>Makes a file end there; only of one that nobody else knows.</summary>
     Task ResizeAsync(string path, long sizeBytes);
 

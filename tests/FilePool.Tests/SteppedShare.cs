@@ -27,6 +27,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public Task<ShareSpace> SpaceAsync() => inner.SpaceAsync();
 
+    public Task SetWritableAsync(string path, bool isWritable) => inner.SetWritableAsync(path, isWritable);
+
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => Change($"write {path}", () => inner.WriteAsync(path, bytes));
 
     public Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false) => Change($"make {path}", () => inner.MakeFileAsync(path, sizeBytes, isWhole));

@@ -9,6 +9,9 @@ interface IOpenFile : IDisposable
     /// <returns>False: a program has it open, on whatever host.</returns>
     bool TryLock();
 
+    /// <summary>Whether <see cref="TryLock"/> would fail. Unlike that, it works on a file that is open for reading.</summary>
+    bool IsLockedByOthers() => !TryLock();
+
     /// <summary>Where anything was written, in order; the rest reads as zeros and takes no space.</summary>
     Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync();
 

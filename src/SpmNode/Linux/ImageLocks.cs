@@ -36,6 +36,13 @@ static class ImageLocks
         return Libc.fcntl((int)file.DangerousGetHandle(), Libc.F_OFD_SETLK, &wanted) == 0;
     }
 
+    /// <returns>True: a program has it open, or that cannot be found out.</returns>
+    public static unsafe bool IsAnyTaken(DeviceHandle file)
+    {
+        var wanted = new FileLock { Type = Libc.F_WRLCK, Whence = Libc.SEEK_SET, Start = First, Length = Length };
+        return Libc.fcntl(file.Descriptor, Libc.F_OFD_GETLK, &wanted) != 0 || wanted.Type != Libc.F_UNLCK;
+    }
+
     /// <returns>The kind of lock that is in the way.</returns>
     static unsafe short Ask(SafeFileHandle file, int command, short type, long at)
     {

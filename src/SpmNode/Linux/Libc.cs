@@ -10,8 +10,9 @@ internal static unsafe partial class Libc
     public const int O_EXCL = 0x80;
     public const int O_CLOEXEC = 0x80000;
 
-    /// <summary>The one open flag used here that differs: arm64 swaps it with O_DIRECTORY.</summary>
+    /// <summary>The open flags used here that differ on arm64.</summary>
     public static readonly int O_DIRECT = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x10000 : 0x4000;
+    public static readonly int O_NOFOLLOW = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x8000 : 0x20000;
 
     public const int F_OFD_GETLK = 36;
     public const int F_OFD_SETLK = 37;
@@ -98,6 +99,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int mkdir(string path, int mode);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int chmod(string path, int mode);
 
     /// <summary>Of openat2, which no libc has a function for.</summary>
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

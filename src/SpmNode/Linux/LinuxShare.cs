@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
@@ -98,6 +99,21 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         Finish(path, FileMode660);
         RandomAccess.FlushToDisk(file);
         return true;
+    });
+
+    public Task SetWritableAsync(string path, bool isWritable) => threads.RunAsync(() =>
+    {
+        // Through a descriptor: a link that takes the file's place must not lead the change elsewhere.
+        using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
+        FileStatus status;
+        if (Libc.statx((int)file.DangerousGetHandle(), "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) != 0
+            || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+        {
+            return false;
+        }
+        var mode = status.Mode & 0b111_111_111;
+        var wanted = isWritable ? mode | (mode & 0b100_100_000) >> 1 : mode & ~0b010_010_010;
+        return wanted == mode || Libc.chmod($"/proc/self/fd/{file.DangerousGetHandle()}", wanted) == 0;
     });
 
     public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be made", () =>

@@ -10,12 +10,13 @@ internal sealed unsafe class VolumeFile : IOpenFile
     /// <summary>qemu-img keeps eight requests in flight.</summary>
     const int Threads = 4;
 
+    readonly DeviceHandle handle;
     readonly DirectBlockDevice device;
     bool isLocked;
 
-    VolumeFile(DirectBlockDevice device)
+    VolumeFile(DeviceHandle handle, DirectBlockDevice device)
     {
-        this.device = device;
+        (this.handle, this.device) = (handle, device);
         Data = device.OpenLane("volume", Threads);
     }
 
@@ -39,7 +40,8 @@ internal sealed unsafe class VolumeFile : IOpenFile
                 throw new IOException($"{path} is no regular file, or was replaced in this moment.");
             }
             var bytes = (Math.Max((long)status.Size, mostBytes) + sectorSize - 1) / sectorSize * sectorSize;
-            return new VolumeFile(new DirectBlockDevice(handle, path, new DeviceGeometry(false, sectorSize, bytes, ZeroIsFast: true) { Grows = true }, readOnly));
+            return new VolumeFile(handle, new DirectBlockDevice(
+                handle, path, new DeviceGeometry(false, sectorSize, bytes, ZeroIsFast: true) { Grows = true }, readOnly));
         }
         catch (DeviceRefusedException refused)
         {
@@ -53,6 +55,8 @@ internal sealed unsafe class VolumeFile : IOpenFile
     }
 
     public bool TryLock() => isLocked = device.TryLockRange(ImageLocks.First, ImageLocks.Length);
+
+    public bool IsLockedByOthers() => ImageLocks.IsAnyTaken(handle);
 
     public Task ResizeAsync(long sizeBytes) => device.UseAsync(descriptor => Libc.ftruncate(descriptor, sizeBytes) != 0 || Libc.fsync(descriptor) != 0
         ? throw new IOException($"{device.Path} cannot be made to end at {sizeBytes}: {Errno.Text(Marshal.GetLastPInvokeError())}.") : true);
