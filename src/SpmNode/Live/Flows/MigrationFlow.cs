@@ -91,6 +91,10 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             await guest.Orders.RunAsync("cont");
         }
+        else if (await guest.Orders.RunStatusAsync() == "paused")
+        {
+            await ActivateNodesAsync(guest);
+        }
         Work.Told = Work.Told with { PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
         Work.Remember(Work.Note with { IsDone = true, MustContinue = false });
     }
@@ -116,6 +120,23 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         if (Work.Note.HasStarted && Host.Guests.Watches().Any(one => one.Asked.Name == Work.Note.Guest))
         {
             await Host.Guests.ForgetAsync(Work.Note.Guest);
+        }
+    }
+
+    /// <summary>F2: QEMU 10 neither locks the images of a paused guest nor loads their bitmaps until it is resumed.</summary>
+    async Task ActivateNodesAsync(LiveGuest guest)
+    {
+        try
+        {
+            await guest.Orders.RunAsync("blockdev-set-active", new { Active = true });
+        }
+        catch (QmpCommandException refused)
+        {
+            // Earlier versions lack the command, and have activated the images on arrival.
+            if (refused.ErrorClass != "CommandNotFound")
+            {
+                Work.Told = Work.Told with { Remark = $"{refused.Message}. The guest's disks are not locked until it is resumed." };
+            }
         }
     }
 
