@@ -64,8 +64,14 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         // QEMU opens both for writing; of the leaf nothing is written: the job leaves it as it is.
         bool Writable(ImageLayer layer) => layer == chain[0] || layer == chain[1];
         await using var served = await ServeAsync(chain, mayWrite, Writable);
-        await using var daemon = await StorageDaemon.OpenAsync(served, chain, Writable, clock, stop);
-        await daemon.CommitAsync(progress, stop);
+        await using (var daemon = await StorageDaemon.OpenAsync(served, chain, Writable, clock, stop))
+        {
+            await daemon.CommitAsync(progress, stop);
+        }
+        if (chain[1].Format == VolumeFormat.Cow)
+        {
+            await ImageBitmaps.CarryAsync(served.Directory, Alone(served, chain[0]), Alone(served, chain[1]), stop);
+        }
         await served.FlushAsync();
     }
 
@@ -88,7 +94,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         {
             return has; // an earlier attempt came that far
         }
-        foreach (var bitmap in Unusable(info.RootElement))
+        foreach (var (bitmap, _, _, _) in ImageBitmaps.Of(info.RootElement).Where(bitmap => bitmap.IsInUse))
         {
             // In use when its host crashed: QEMU takes it for nothing any more, and yet resizes no image that has one ("Operation not supported").
             await QemuCommand.RunAsync(
@@ -98,11 +104,6 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         await served.FlushAsync();
         return capacityBytes;
     }
-
-    static IEnumerable<string> Unusable(JsonElement info) =>
-        info.TryGetProperty("format-specific", out var specific) && specific.GetProperty("data").TryGetProperty("bitmaps", out var bitmaps)
-            ? bitmaps.EnumerateArray().Where(bitmap => bitmap.GetProperty("flags").EnumerateArray().Any(flag => flag.GetString() == "in-use")).Select(bitmap => bitmap.GetProperty("name").GetString()!)
-            : [];
 
     public async Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop)
     {

@@ -18,7 +18,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var backup = (GuestWork.Backup)asked;
         var quiesce = Quiescence.Checked(backup.Quiesce);
         var checkpoint = new Checkpoint(SnapshotList.Checked(backup.Checkpoint, "checkpoint"), Work.Id, Host.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-        var bases = disks.Select(disk => BaseOf(disk, checkpoint.Name, backup.Since?.Trim())).ToList();
+        var bases = disks.Select(disk => BaseOf(disk, backup.Since?.Trim())).ToList();
         var socket = backup.Socket ?? await StartServerAsync(guest);
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
@@ -61,20 +61,18 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         foreach (var image in graph.Images.Where(image => image.Bitmaps.Any(bitmap => Checkpoint.Of(bitmap)?.Task == Work.Id)))
         {
             var all = image.Bitmaps.Select(Checkpoint.Of).OfType<Checkpoint>().ToLookup(one => one.Task == Work.Id);
-            var gone = Work.Note.IsDone ? all[false].OrderByDescending(one => one.UnixMilliseconds).Skip(Checkpoints.Kept - 1) : all[true];
+            // The new checkpoint replaces an older one of its name, such as last week's 'monday'.
+            var kept = all[false].Where(one => one.Name != all[true].First().Name).OrderByDescending(one => one.UnixMilliseconds);
+            var gone = Work.Note.IsDone ? all[false].Except(kept.Take(Checkpoints.Kept - 1)) : all[true];
             await Checkpoints.RemoveAsync(guest.Orders, image, bitmap => gone.Contains(Checkpoint.Of(bitmap)));
         }
     }
 
     /// <returns>Null for a full backup.</returns>
-    static Checkpoint? BaseOf(LiveDisk disk, string name, string? since)
+    static Checkpoint? BaseOf(LiveDisk disk, string? since)
     {
         var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsWhole).Select(Checkpoint.Of).OfType<Checkpoint>().OrderBy(one => one.UnixMilliseconds).ToList();
         var called = disk.Top.Alias ?? disk.Top.Name;
-        if (whole.Exists(one => one.Name == name))
-        {
-            throw Refusal.Conflict($"disk '{called}' has a checkpoint '{name}' already. Choose another name.");
-        }
         return since is null ? null : whole.FindLast(one => one.Name == since) ?? throw Refusal.NotFound(
             $"checkpoint '{since}' of disk '{called}' is gone, or was never made. Make a full backup: leave --since out. "
             + (whole.Count > 0 ? $"The disk has {string.Join(", ", whole.Select(one => $"'{one.Name}'"))}."
@@ -98,6 +96,11 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     async Task<string> StartServerAsync(LiveGuest guest)
     {
         var socket = guest.Asked.Qmp + ".nbd";
+        if (new FileInfo(socket) is { Exists: true, Length: > 0 })
+        {
+            // QEMU would remove it. A socket that a killed QEMU left has no length.
+            throw Refusal.Conflict($"{socket} is a file, and the backup's socket would replace it. Move it away.");
+        }
         Work.Keep(Work.Note with { HasStarted = true });
         try
         {

@@ -18,7 +18,12 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var upper = ImageWork.Expect(disk.Volumes[depth], merge.ExpectedGeneration);
         if (!merge.Pull && disk.Chain.Images.ElementAtOrDefault(depth + 1) is { } lower && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(Checkpoints.IsBroken))
         {
-            throw Refusal.Conflict($"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash broke a checkpoint in it. Give --pull, or merge while no guest runs.");
+            // For a snapshot, and for a merge that has begun, the direction makes no difference to the user.
+            merge = merge.SnapshotName is not null || disk.Volumes[depth + 1].Tags.PartOf is not null
+                ? merge with { Pull = true }
+                : throw Refusal.Conflict(
+                    $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash broke a checkpoint in it. "
+                    + "Give --pull, or merge while no guest runs.");
         }
         Work.Keep(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
         await Host.AskSpmAsync(Work, new LiveStep.Join(upper.Uuid, merge.Pull, DeletesSnapshot: merge.SnapshotName is not null));
