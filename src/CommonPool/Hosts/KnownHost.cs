@@ -33,14 +33,19 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
     /// <exception cref="Refusal">Nobody is meant.</exception>
     public static async Task<IReadOnlyList<KnownHost>> FindAsync(Membership membership, string host, bool orUnused = false)
     {
+        // Until its first renewal, a node has read nothing about the pool's hosts.
+        var hasLooked = membership.Keeper?.Hosts.HighestUsed > 0;
+        Refusal Unknown(string why) => hasLooked
+            ? Refusal.NotFound($"{why}. 'spm host list' shows the hosts.")
+            : Refusal.Unavailable("this node is starting, and does not know the pool's hosts yet. Try again in a moment.");
         if (int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
         {
             return SpmLayout.IsHost(id) && membership.Keeper?.Hosts.Find(id) is { } view && await OfAsync(membership, view) is var known && (orUnused || !known.IsUnused)
                 ? [known]
-                : throw Refusal.NotFound($"host id {host} was never used in this pool. 'spm host list' shows the hosts.");
+                : throw Unknown($"host id {host} was never used in this pool");
         }
         var named = (await AllAsync(membership)).Where(known => known.Record?.Name == host).OrderBy(known => known.State == HostState.Free).ToList();
-        return named.Count > 0 ? named : throw Refusal.NotFound($"no host is called '{host}'. 'spm host list' shows the hosts.");
+        return named.Count > 0 ? named : throw Unknown($"no host is called '{host}'");
     }
 
     static async Task<KnownHost> OfAsync(Membership membership, HostView view) =>

@@ -21,6 +21,9 @@ sealed class GuestService(
     /// <summary>A threshold that no write passes.</summary>
     const long Never = long.MaxValue / 2;
 
+    /// <summary>As for a file name. Percent-encoded, it still fits into a request line.</summary>
+    const int LongestName = 255;
+
     readonly ConcurrentDictionary<string, Watched> guests = [];
     List<WatchGuestRequest>? kept;
 
@@ -165,9 +168,15 @@ sealed class GuestService(
             // It is a part of the address by which the guest is forgotten.
             throw Refusal.Invalid($"'{name}' cannot be a guest's name: give one without '/' and control characters (--name).");
         }
+        if (name.Length > LongestName)
+        {
+            throw Refusal.Invalid($"a guest's name has at most {LongestName} characters, and this one has {name.Length}. Give --name.");
+        }
         if (guests.TryGetValue(name, out var known) && known.Qmp != request.Qmp)
         {
-            throw Refusal.Conflict($"a guest '{name}' is watched at {known.Qmp} already. Give this one another name.");
+            throw Refusal.Conflict($"a guest '{name}' is watched at {known.Qmp} already. "
+                + (known.Watch.State.Connected ? "Give this one another name."
+                    : $"It is not connected: 'spm guest forget {name}' frees the name."));
         }
         if (request.Agent is { } agent && !Path.IsPathRooted(agent))
         {

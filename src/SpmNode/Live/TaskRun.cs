@@ -12,6 +12,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
     static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(1);
 
     readonly LiveFlow flow = LiveFlow.Of(host, task);
+    bool hasLostGuest;
 
     public static Refusal RefusalOf(Exception failed) => failed switch
     {
@@ -61,9 +62,23 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             }
             await host.PauseAsync(pause);
         }
+        if (!task.Note.IsDone && task.Told.Remark is null && Outcome() is { } outcome)
+        {
+            task.Told = task.Told with { Remark = outcome };
+        }
         return task.Note.IsDone ? await flow.ResultAsync()
             : throw task.Failure ?? Refusal.Unavailable($"the {task.Noun} was interrupted, because the guest or its node ended, and is taken back.");
     }
+
+    /// <summary>What became of work whose QEMU is gone: the error itself says only that the connection closed.</summary>
+    string? Outcome() => !hasLostGuest ? null : task.Note.Kind switch
+    {
+        "snapshot" => "The guest has exited. No snapshot was created, and the disk is intact.",
+        "backup" => "The guest has exited. No backup was created, and the disk is intact.",
+        "move" => "The guest has exited. The disk was not moved: it is intact in its former pool.",
+        "resize" => "The guest has exited. The disk keeps its size.",
+        _ => null,
+    };
 
     async Task SettleOnceAsync()
     {
@@ -73,6 +88,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         var pool = new PoolLook([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
         var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();
         var guest = await new GuestSearch(host).OfAsync(task, [.. involved.Select(volume => volume.Uuid)]);
+        hasLostGuest = guest is null;
         if (guest is not null)
         {
             await Quiescence.TryThawAsync(task, await guest.ControlAsync());
