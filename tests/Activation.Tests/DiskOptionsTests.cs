@@ -11,7 +11,8 @@ public sealed class DiskOptionsTests
 
     [Fact]
     public void A_thin_volume_is_opened_as_qcow2() => Assert.Equal(
-        $"-blockdev driver=qcow2,node-name=disk-{Node},file.driver=nbd,file.node-name=spm-{Node},file.server.type=unix,file.server.path=/run/a.sock,"
+        $"-blockdev driver=qcow2,node-name=disk-{Node},discard=unmap,file.discard=unmap,file.driver=nbd,"
+        + $"file.node-name=spm-{Node},file.server.type=unix,file.server.path=/run/a.sock,"
         + $"file.export={Leaf},file.reconnect-delay=25 -device virtio-blk-pci,werror=stop,rerror=stop,drive=disk-{Node}",
         QemuDisk.Arguments([new(Leaf, "/run/a.sock", IsDevice: false, IsRaw: false, ReadOnly: false)]));
 
@@ -27,7 +28,9 @@ public sealed class DiskOptionsTests
         DiskLayer[] disk = [new(Leaf, "/a", false, false, false), new(Base, "/b", false, IsRaw: true, ReadOnly: true)];
         var options = QemuDisk.BlockDevices(disk);
         Assert.Equal(2, options.Count);
-        Assert.StartsWith($"driver=raw,node-name=disk-{Node}.1,read-only=on,file.driver=nbd,file.server.type=unix,file.server.path=/b,", options[0], StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"driver=raw,node-name=disk-{Node}.1,read-only=on,discard=unmap,file.discard=unmap,file.driver=nbd,"
+            + "file.server.type=unix,file.server.path=/b,", options[0], StringComparison.Ordinal);
         Assert.EndsWith($",backing=disk-{Node}.1", options[1], StringComparison.Ordinal);
         Assert.Equal($"disk-{Node}", QemuDisk.NodeOf(disk));
     }
@@ -41,6 +44,7 @@ public sealed class DiskOptionsTests
     {
         var disk = XElement.Parse(LibvirtDisk.Xml([new(Leaf, "/a", false, false, false), new(Base, "/b", false, IsRaw: true, ReadOnly: true)]));
         Assert.Equal(("network", "qcow2", "stop"), (disk.Attribute("type")!.Value, disk.Element("driver")!.Attribute("type")!.Value, disk.Element("driver")!.Attribute("error_policy")!.Value));
+        Assert.Equal("unmap", disk.Element("driver")!.Attribute("discard")!.Value);
         var source = disk.Element("source")!;
         Assert.Equal(("nbd", $"{Leaf}", "/a", "25"), (source.Attribute("protocol")!.Value, source.Attribute("name")!.Value, source.Element("host")!.Attribute("socket")!.Value, source.Element("reconnect")!.Attribute("delay")!.Value));
         var below = disk.Element("backingStore")!;

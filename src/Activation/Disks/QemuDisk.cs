@@ -41,9 +41,10 @@ static partial class QemuDisk
                 ["driver"] = "nbd", ["server"] = new JsonObject { ["type"] = "unix", ["path"] = layer.Path }, ["export"] = $"{layer.Volume}", ["reconnect-delay"] = ReconnectSeconds,
             };
         var node = new JsonObject { ["driver"] = layer.IsRaw ? "raw" : "qcow2", ["node-name"] = name, ["file"] = file };
+        node["discard"] = "unmap";
         if (layer.IsFile)
         {
-            (node["discard"], file["locking"]) = ("unmap", "on");
+            file["locking"] = "on";
         }
         if (!layer.IsRaw)
         {
@@ -60,9 +61,9 @@ static partial class QemuDisk
         {
             yield return new("read-only", "on");
         }
-        if (layer.IsFile && !disk[0].ReadOnly)
+        if (!disk[0].ReadOnly)
         {
-            // What the guest trims is free for others at once. A lower volume becomes the top by a merge.
+            // For every layer: a lower volume becomes the top by a merge.
             yield return new("discard", "unmap");
             yield return new("file.discard", "unmap");
         }
