@@ -13,11 +13,14 @@ static class SpaceDescription
         ReservePercent = request.ReservePercent ?? now.ReservePercent,
         ReserveMib = request.ReserveMib ?? now.ReserveMib,
         WarnPercent = request.WarnPercent ?? now.WarnPercent,
+        RefusesShortPrefixes = request.RefusesShortPrefixes ?? now.RefusesShortPrefixes,
     };
 
     public static SpaceReply Describe(PoolSpace space, SpaceWatch? watch = null) => new(
         space.SizeBytes, space.FreeBytes, space.PromisedBytes, space.Rules.OvercommitPercent, space.PromiseLimitBytes, space.ReserveBytes, space.Rules.WarnPercent,
-        watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond), watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes);
+        watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
+        watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
+        space.Rules.RefusesShortPrefixes ? true : null);
 
     /// <exception cref="Refusal">A figure makes no sense.</exception>
     public static void Check(SpaceRequest request)
@@ -29,9 +32,9 @@ static class SpaceDescription
                 throw Refusal.Invalid($"{what} of {value} is not possible; {least} to {most} are.");
             }
         }
-        if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null })
+        if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null, RefusesShortPrefixes: null })
         {
-            throw Refusal.Invalid("nothing to change was given. Add --overcommit, --reserve or --warn.");
+            throw Refusal.Invalid("nothing to change was given. Add --overcommit, --reserve, --warn or --short-prefixes.");
         }
         Between(request.OvercommitPercent, 0, SpaceTags.MostOvercommitPercent, "an over-commit percentage");
         Between(request.ReservePercent, 0, SpaceTags.MostReservePercent, "a reserve percentage");

@@ -97,6 +97,11 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         {
             throw Refusal.Invalid($"alias '{Shown(alias)}' is not possible: an alias is one line, not empty, and does not begin or end with a space. Choose another one, or none.");
         }
+        if (alias is "." or "..")
+        {
+            // A URL cannot have it as a segment of its path.
+            throw Refusal.Invalid($"alias '{alias}' is not possible: it cannot be used in requests. Choose another one.");
+        }
         if ((slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
         {
             throw Refusal.Invalid(

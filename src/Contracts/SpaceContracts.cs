@@ -7,12 +7,16 @@ namespace OvirtSpm.Contracts;
 /// <param name="ReserveBytes">Kept for running guests.</param>
 /// <param name="Level"><c>ample</c>, <c>low</c>, <c>soon</c>, <c>reserve</c>, <c>full</c>; null where nobody follows it.</param>
 /// <param name="SecondsToFull">At the rate of the last minutes; null while nothing is allocated.</param>
+/// <param name="RefusesShortPrefixes">Commands that destroy data refuse a uuid prefix of under 8 characters.</param>
 public sealed record SpaceReply(
     long SizeBytes, long FreeBytes, long PromisedBytes, int? OvercommitPercent, long? PromiseLimitBytes, long ReserveBytes, int WarnPercent,
-    string? Level = null, double? BytesPerSecond = null, double? SecondsToFull = null, long UnseenBytes = 0);
+    string? Level = null, double? BytesPerSecond = null, double? SecondsToFull = null, long UnseenBytes = 0,
+    bool? RefusesShortPrefixes = null);
 
 /// <summary>Change the rules; what is null stays as it is.</summary>
 /// <param name="OvercommitPercent">0: no limit.</param>
 /// <param name="ReservePercent">With <paramref name="ReserveMib"/>: the larger of the two counts.</param>
-public sealed record SpaceRequest(int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null)
+public sealed record SpaceRequest(
+    int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null,
+    bool? RefusesShortPrefixes = null)
     : IPoolRequest<SpaceReply>;

@@ -98,6 +98,10 @@ static class SnapshotVerbs
         }
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
+            if (command.Name is "revert" or "delete")
+            {
+                await ShortPrefix.CheckAsync(parsed.GetValue(disk)!, () => CommonOptions.OpenPool(parsed, Target(parsed), sectorSize));
+            }
             await act(parsed, stop);
             return 0;
         }));

@@ -17,11 +17,21 @@ static class SpaceVerb
         var overcommit = new Option<string>("--overcommit") { Description = "the most that all volumes together may grow to, in percent of the pool, e.g. 300%; 'none' for no limit" };
         var reserve = new Option<string>("--reserve") { Description = "space kept for running guests: e.g. 5% of the pool, or a size such as 20G; if both are set, one after the other, the larger one counts; 0 for none" };
         var warn = new Option<string>("--warn") { Description = "warn when more than this part of the pool is allocated, e.g. 85%" };
-        var command = new Command("set", "Set the pool's rules for space.") { lun, url, sectorSize, json, wait, overcommit, reserve, warn };
+        var prefixes = new Option<string>("--short-prefixes")
+        {
+            Description = "allow or refuse: whether commands that destroy data accept a uuid prefix of under 8 characters",
+        }.AcceptOnlyFromAmong("allow", "refuse");
+        var command = new Command("set", "Set the pool's rules for space and for uuid prefixes.")
+        {
+            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes,
+        };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
-            var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn));
+            var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn)) with
+            {
+                RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
+            };
             await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, wait);
             var space = await pool.AskAsync(request);
             if (parsed.GetValue(json))
@@ -57,6 +67,7 @@ static class SpaceVerb
             + (space.PromiseLimitBytes is { } limit ? $"; over-commit {space.OvercommitPercent} % allows {SizeText.Format(limit)}" : ", no limit")],
         ["reserve", space.ReserveBytes == 0 ? "none"
             : $"the last {SizeText.Format(space.ReserveBytes)} are for running guests; 'spm volume extend' can use half of them"],
+        .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by commands that destroy data"]] : [],
         .. space.SecondsToFull is { } seconds && space.BytesPerSecond is { } rate
             ? (string[][])[["rate", $"{SizeText.Format((long)rate)}/s over the last minutes: full in about {TimeSpan.FromSeconds(seconds).TotalHours:0.#} h"]] : [],
     ];

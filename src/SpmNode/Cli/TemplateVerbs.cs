@@ -105,6 +105,11 @@ static class TemplateVerbs
         {
             var (place, node) = CommonOptions.Target(parsed, lun, url);
             await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : LocalAccess.At(place, "has no templates by address: 'spm volume import' brings an image in, 'spm volume template' makes it one");
+            if (name == "forget")
+            {
+                await ShortPrefix.CheckAsync(
+                    parsed.GetValue(reference)!, () => place is null ? TokenClient.OfUser(node!) : LunAccess.OpenReader(place));
+            }
             await act(pool, parsed, stop);
             return 0;
         }));

@@ -276,6 +276,10 @@ static partial class VolumeVerbs
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var asked = read(parsed);
+            if (name is "delete" or "merge" or "collapse" or "template" or "set")
+            {
+                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => CommonOptions.OpenPool(parsed, target, sectorSize));
+            }
             await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, writes ? wait : null);
             await act(pool, parsed, asked, stop);
             return 0;

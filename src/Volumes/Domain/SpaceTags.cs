@@ -10,6 +10,7 @@ namespace OvirtSpm.Volumes.Domain;
 /// SPM_RESERVE_PERCENT=5    kept for running guests; the larger of the two counts
 /// SPM_RESERVE_MIB=10240
 /// SPM_WARN_PERCENT=85      from where on status, log and metrics warn
+/// SPM_NO_SHORT_PREFIX=1    commands that destroy data refuse a uuid prefix of under 8 characters
 /// </code>
 /// A tag that is no number, or stands there twice, counts as its most careful reading; <see cref="Wrong"/> names it.
 /// An option of a node would hold only while that node is SPM. oVirt and lvm2 carry the tags along and give them no meaning.
@@ -22,22 +23,28 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const string ReservePercentPrefix = "SPM_RESERVE_PERCENT=";
     public const string ReserveMibPrefix = "SPM_RESERVE_MIB=";
     public const string WarnPrefix = "SPM_WARN_PERCENT=";
+    public const string NoShortPrefixTag = "SPM_NO_SHORT_PREFIX=1";
 
     public const int LeastOvercommitPercent = 1, MostOvercommitPercent = 100_000, MostReservePercent = 90, MostReserveMib = 1 << 30;
 
     /// <summary>Of a pool whose people said nothing: as oVirt, but for the warning.</summary>
     public static readonly SpaceTags Default = new(null, 0, 0, 85, []);
 
+    public bool RefusesShortPrefixes { get; init; }
+
     public static bool IsSpace(string tag) =>
-        tag.StartsWith(OvercommitPrefix, StringComparison.Ordinal) || tag.StartsWith(ReservePercentPrefix, StringComparison.Ordinal)
+        tag == NoShortPrefixTag
+        || tag.StartsWith(OvercommitPrefix, StringComparison.Ordinal) || tag.StartsWith(ReservePercentPrefix, StringComparison.Ordinal)
         || tag.StartsWith(ReserveMibPrefix, StringComparison.Ordinal) || tag.StartsWith(WarnPrefix, StringComparison.Ordinal);
 
     public static SpaceTags Parse(IEnumerable<string> tags)
     {
         int? overcommit = null, percent = null, mib = null, warn = null;
         var wrong = ImmutableArray.CreateBuilder<string>();
+        var refusesShortPrefixes = false;
         foreach (var tag in tags.Where(IsSpace))
         {
+            refusesShortPrefixes |= tag == NoShortPrefixTag;
             if (!Take(tag, OvercommitPrefix, LeastOvercommitPercent, MostOvercommitPercent, Math.Min, ref overcommit)
                 || !Take(tag, ReservePercentPrefix, 0, MostReservePercent, Math.Max, ref percent)
                 || !Take(tag, ReserveMibPrefix, 0, MostReserveMib, Math.Max, ref mib)
@@ -47,7 +54,10 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
             }
         }
 
-        return new SpaceTags(overcommit, percent ?? 0, mib ?? 0, warn ?? Default.WarnPercent, new(wrong.ToImmutable()));
+        return new SpaceTags(overcommit, percent ?? 0, mib ?? 0, warn ?? Default.WarnPercent, new(wrong.ToImmutable()))
+        {
+            RefusesShortPrefixes = refusesShortPrefixes,
+        };
     }
 
     public ImmutableArray<string> ToTags()
@@ -74,6 +84,10 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
             Add(WarnPrefix, WarnPercent);
         }
 
+        if (RefusesShortPrefixes)
+        {
+            tags.Add(NoShortPrefixTag);
+        }
         return tags.ToImmutable();
     }
 

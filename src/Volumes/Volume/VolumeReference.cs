@@ -27,11 +27,14 @@ public static class VolumeReference
     /// <summary>Shorter beginnings are refused: with one letter, which volume is meant changes with every volume that is created.</summary>
     public const int ShortestPrefix = 4;
 
+    /// <summary>A shorter prefix may be a mistyped or missing alias, such as <c>db01</c>.</summary>
+    public const int SafePrefix = 8;
+
     private const int ShownAtMost = 10;
 
     /// <remarks>
-    /// A whole UUID always means that volume. Otherwise everything that fits, as an alias or as a beginning, is a candidate; with
-    /// two the answer is the list, never a guess: the verb that follows may be <c>delete</c>.
+    /// A whole UUID comes first, then an exact alias, then a prefix of a UUID. If two volumes match equally well, the answer is
+    /// the list, never a guess: the command that follows may be <c>delete</c>.
     /// </remarks>
     public static VolumeResolution Resolve(string reference, IEnumerable<VolumeInfo> volumes)
     {
@@ -47,7 +50,8 @@ public static class VolumeReference
             return new VolumeResolution.Found(exact);
         }
 
-        var candidates = all.Where(volume => volume.Alias == reference || IsPrefix(reference, volume)).ToImmutableArray();
+        var named = all.Where(volume => volume.Alias == reference).ToImmutableArray();
+        var candidates = named.IsEmpty ? [.. all.Where(volume => IsPrefix(reference, volume))] : named;
         return candidates switch
         {
             [var only] => new VolumeResolution.Found(only),

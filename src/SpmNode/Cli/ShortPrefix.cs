@@ -1,0 +1,54 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Volume;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Guards commands that destroy data against a name such as <c>db01</c> that is no alias and happens to begin a uuid.</summary>
+/// <remarks>Scripts may rely on short prefixes, so only a terminal is asked, unless the domain's rule refuses them.</remarks>
+static class ShortPrefix
+{
+    /// <param name="open">Opens the pool for reading; called only for what could be a short prefix.</param>
+    /// <exception cref="Refusal">The domain refuses it, or the user declined.</exception>
+    public static async Task CheckAsync(string typed, Func<IStoragePool> open)
+    {
+        typed = typed.Trim();
+        if (typed.Length is < VolumeReference.ShortestPrefix or >= VolumeReference.SafePrefix || !typed.All(char.IsAsciiHexDigit))
+        {
+            return;
+        }
+        await using var pool = open();
+        if (await FindAsync(pool, typed) is not { } volume || volume.Alias == typed)
+        {
+            return;
+        }
+        var match = $"no volume has the alias '{typed}'; it is the beginning of {volume.Volume}"
+            + (volume.Alias is { } alias ? $" ('{alias}')" : "");
+        if ((await pool.AskAsync(new GetDomainRequest())).Space.RefusesShortPrefixes == true)
+        {
+            throw Refusal.Invalid(
+                $"{match}. This domain refuses short prefixes: give the alias, or at least {VolumeReference.SafePrefix} characters.");
+        }
+        if (!Console.IsInputRedirected && !Console.IsErrorRedirected)
+        {
+            await Console.Error.WriteLineAsync(PlainText.Line($"spm: {match}."));
+            if (!InitVerbs.Ask())
+            {
+                throw Refusal.Conflict("nothing was changed.");
+            }
+        }
+    }
+
+    static async Task<VolumeReply?> FindAsync(IStoragePool pool, string typed)
+    {
+        try
+        {
+            return await pool.AskAsync(new GetVolumeRequest(typed));
+        }
+        catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
+        {
+            // The command reports that itself, unless it repeats a request that removed the volume.
+            return null;
+        }
+    }
+}
