@@ -188,7 +188,9 @@ sealed class LocalStoragePool : IWorkingPool
             case VolumeChange.Describe to:
                 using (locks.Take([volume.Uuid]))
                 {
-                    var named = (await RequireAsync(volume.Uuid)).Notes with { Alias = to.Alias, Description = null };
+                    var notes = (await RequireAsync(volume.Uuid)).Notes;
+                    var description = notes.Description is { } text ? DiskAlias.Rename(text, to.Alias) : null;
+                    var named = notes with { Alias = to.Alias, Description = description };
                     RefuseBadAlias(named);
                     await store.NoteAsync(named);
                 }

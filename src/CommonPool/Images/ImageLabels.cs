@@ -45,9 +45,38 @@ sealed class ImageLabels(ImageWork work)
     {
         VolumeSpec.RefuseBadAlias(alias, volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
         using var locked = work.Locks.Take([volume.Uuid]);
-        ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "is not renamed"), generation);
-        volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(slot with { Description = DiskAlias.Describe(alias) }, generation));
+        var before = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "is not renamed"), generation);
+        if (!Fits(Renamed(before.Slot!, alias)))
+        {
+            throw Refusal.Invalid(
+                $"volume {volume.Name} is not renamed: the alias and the rest of its description are too long together. "
+                + "Choose a shorter alias, or replace the whole description with 'spm volume set --description'.");
+        }
+        await RenameSnapshotsAsync(before, alias);
+        volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(Renamed(slot, alias), generation));
         work.Fenced(volume.Name);
         return volume;
     }
+
+    /// <summary>Before the disk itself, so that repeating an interrupted command completes it.</summary>
+    async Task RenameSnapshotsAsync(VolumeInfo disk, string alias)
+    {
+        if (disk.Alias is not { } former || disk.Slot!.IsSnapshot() || ImageChain.Of(disk, work.Find) is not ImageChain.Whole chain)
+        {
+            return;
+        }
+        foreach (var layer in chain.Volumes.Where(layer => layer is { Mark: null, Slot: { } slot } && slot.IsSnapshot()))
+        {
+            var name = SnapshotLabel.NameOf(layer);
+            if (layer.Alias == $"{former}@{name}" && Fits(Renamed(layer.Slot!, $"{alias}@{name}")))
+            {
+                using var locked = work.Locks.Take([layer.Uuid]);
+                await work.WriteSlotAsync(layer, slot => Renamed(slot, $"{alias}@{name}"));
+            }
+        }
+    }
+
+    static VolumeSlot Renamed(VolumeSlot slot, string alias) => slot with { Description = DiskAlias.Rename(slot.Description, alias) };
+
+    static bool Fits(VolumeSlot slot) => slot.Longest().Write(new byte[SlotGeometry.TextBytes]) == SlotError.None;
 }

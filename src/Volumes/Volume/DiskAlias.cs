@@ -33,6 +33,27 @@ public static class DiskAlias
     /// <returns>A description that carries the alias and nothing else.</returns>
     public static string Describe(string alias) => new JsonObject { [Key] = alias }.ToJsonString(Relaxed);
 
+    /// <returns>The description with another alias. Its other fields stay, and free text becomes oVirt's <c>DiskDescription</c>.</returns>
+    public static string Rename(string description, string alias)
+    {
+        if (!description.StartsWith('{'))
+        {
+            return description.Length == 0 ? Describe(alias)
+                : new JsonObject { [Key] = alias, ["DiskDescription"] = description }.ToJsonString(Relaxed);
+        }
+        try
+        {
+            var fields = JsonNode.Parse(description)!.AsObject();
+            fields[Key] = alias;
+            return fields.ToJsonString(Relaxed);
+        }
+        catch (Exception broken) when (broken is JsonException or InvalidOperationException or ArgumentException)
+        {
+            // Cut off by oVirt: no field of it can be read.
+            return Describe(alias);
+        }
+    }
+
     // Letters beyond ASCII stay letters: escaped ones cost six of the 210 characters each.
     private static readonly JsonSerializerOptions Relaxed = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 }
