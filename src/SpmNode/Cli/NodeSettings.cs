@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Machine;
+using OvirtSpm.Volumes.SpmVolume;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -99,6 +100,7 @@ static class NodeSettings
 
     static NodeOptions Checked(NodeOptions options)
     {
+        Normalize(options);
         if (string.IsNullOrEmpty(options.Lun))
         {
             throw Refusal.Invalid("which domain? Give --domain (or --lun), SPM__DOMAIN, or \"domain\" in the configuration: a LUN, or the directory of a domain on files.");
@@ -159,7 +161,20 @@ static class NodeSettings
         }
         // R30: part of the name under which the host id is held; the same directory must not have two names.
         options.State = Path.GetFullPath(options.State);
-        options.Name = string.IsNullOrWhiteSpace(options.Name) ? Environment.MachineName : options.Name;
-        return options;
+        options.Name = string.IsNullOrWhiteSpace(options.Name) ? Environment.MachineName : options.Name.Trim();
+        // Before a host id is taken: nothing removes a host from the pool's list.
+        return HostRecord.NameProblem(options.Name) is { } problem ? throw Refusal.Invalid($"{problem}. Give another --name.") : options;
+    }
+
+    /// <summary>Letter case and surrounding blanks mean nothing in a keyword.</summary>
+    static void Normalize(NodeOptions options)
+    {
+        static string Keyword(string word) => word.Trim().ToLowerInvariant();
+        options.Activation = Keyword(options.Activation);
+        options.Loopback = Keyword(options.Loopback);
+        options.Messages = Keyword(options.Messages);
+        options.Sleep = options.Sleep is null ? null : Keyword(options.Sleep);
+        options.Watchdog = options.Watchdog.Contains('/') ? options.Watchdog.Trim() : Keyword(options.Watchdog);
+        options.Listen = options.Listen.Trim();
     }
 }

@@ -67,6 +67,10 @@ public static class SpmCommand
         {
             return UsageErrors.Tell(parsed);
         }
+        if (UsageErrors.TellOptionAsName(parsed) is { } exitCode)
+        {
+            return exitCode;
+        }
         return await parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop);
     }
 

@@ -29,6 +29,24 @@ static class UsageErrors
         return Failures.Tell($"{string.Join('\n', said)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
     }
 
+    /// <summary>The parser takes an unknown option for an argument, such as the name of a disk.</summary>
+    /// <returns>The exit code; null if there is no such option.</returns>
+    public static int? TellOptionAsName(ParseResult parsed)
+    {
+        // Behind '--' anything is a name, and a program that is to be run has options of its own.
+        var options = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash).Where(token => token.Value is ['-', '-', _, ..]);
+        var names = parsed.CommandResult.Children.OfType<ArgumentResult>().Where(result => result.Argument.Name != "command")
+            .SelectMany(result => result.Tokens);
+        if (names.Intersect<Token>(options, ReferenceEqualityComparer.Instance).FirstOrDefault() is not { Value: var unknown })
+        {
+            return null;
+        }
+        var (verb, known) = (NameOf(parsed.CommandResult), parsed.CommandResult.Command.Options.Select(one => one.Name));
+        return Failures.Tell(
+            $"'{verb}' has no option '{unknown}'.{Meant(unknown, known)} If that is a name, put '--' before it.\nTry: {verb} --help",
+            nameof(RefusalCode.Invalid));
+    }
+
     /// <summary>The root command is named after the process, which need not be this program.</summary>
     static string NameOf(CommandResult result) => result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
 

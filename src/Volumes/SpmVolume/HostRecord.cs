@@ -50,8 +50,11 @@ public sealed record HostRecord(
         : WatchdogTimeoutSeconds is < 0 or > ushort.MaxValue ? $"watchdog timeout {WatchdogTimeoutSeconds} s is not between 0 and {ushort.MaxValue}"
         : IoTimeoutSeconds is < 1 or > 255 ? $"io timeout {IoTimeoutSeconds} s is not between 1 and 255"
         : Preference is < 0 or > MostPreference ? $"preference {Preference} is not between 0 and {MostPreference}"
-        : Name.Length == 0 ? "the node has no name; give it one"
-        : SectorText.ProblemOf("node name", Name, MostNameBytes) ?? SectorText.ProblemOf("URL", Url, MostUrlBytes) ?? SectorText.ProblemOf("build", Build, MostBuildBytes);
+        : NameProblem(Name) ?? SectorText.ProblemOf("URL", Url, MostUrlBytes) ?? SectorText.ProblemOf("build", Build, MostBuildBytes);
+
+    /// <returns>Why a node cannot have this name; null if it can.</returns>
+    public static string? NameProblem(string name) =>
+        name.Length == 0 ? "the node has no name; give it one" : SectorText.ProblemOf("node name", name, MostNameBytes);
 
     /// <param name="sector">One sector, 512 or 4096 bytes.</param>
     /// <exception cref="InvalidOperationException">A value does not fit; ask <see cref="Problem"/> first.</exception>
