@@ -10,10 +10,12 @@ static class DifferenceImage
     /// <param name="file">Empty, and can be written at any place.</param>
     /// <param name="runs">All of the disk in order, without gaps.</param>
     /// <param name="read">Asked for nothing that is as it was, but for what shares a cluster with a change.</param>
+    /// <param name="isIncrement">False where the former state is an empty disk.</param>
     public static async Task WriteAsync(
-        Stream file, long sizeBytes, IReadOnlyList<DiskRun> runs, Func<long, Memory<byte>, Task> read, IProgress<double> progress, CancellationToken stop)
+        Stream file, long sizeBytes, IReadOnlyList<DiskRun> runs, Func<long, Memory<byte>, Task> read, IProgress<double> progress,
+        CancellationToken stop, bool isIncrement = true)
     {
-        var image = new Qcow2Writer(file, sizeBytes);
+        var image = new Qcow2Writer(file, sizeBytes) { IsIncrement = isIncrement };
         var buffer = new byte[PieceBytes];
         foreach (var run in OnClusters(runs, sizeBytes).Where(run => !run.Same))
         {

@@ -34,7 +34,7 @@ static class BackupCopy
         await DifferenceImage.WriteAsync(file, export.SizeBytes, runs, async (at, buffer) =>
         {
             read += await disk.ReadAsync(at, buffer, stop) is not 0 and var error ? throw new IOException($"QEMU cannot read volume {export.Volume} at {at}: error {error}.") : buffer.Length;
-        }, progress, stop);
+        }, progress, stop, isIncrement: export.Context is not null);
         file.Flush(flushToDisk: true);
         return read;
     }

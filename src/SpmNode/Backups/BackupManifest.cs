@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.SpmNode.Backups;
 
@@ -23,6 +24,53 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, 1 << 20);
         return Convert.ToHexStringLower(await SHA256.HashDataAsync(file, stop));
     }
+
+    /// <summary>Whether a manifest beside the file says that this very file is an increment.</summary>
+    public static async Task<bool> IsIncrementAsync(string path, IImageArea file, CancellationToken stop)
+    {
+        try
+        {
+            return File.Exists(PathOf(path)) && Read(PathOf(path)) is { Base: not null } manifest
+                && await manifest.DescribesAsync(file, stop);
+        }
+        catch (Refusal)
+        {
+            // Another program's JSON.
+            return false;
+        }
+    }
+
+    /// <summary>Whether the file is as it was written, apart from a backing file that was named in an increment to look at it.</summary>
+    public async Task<bool> DescribesAsync(IImageArea file, CancellationToken stop)
+    {
+        Qcow2Extensions? rewritten;
+        try
+        {
+            rewritten = Base is null ? null : (await Qcow2Image.OpenAsync(file)).Extensions;
+        }
+        catch (Qcow2Refused)
+        {
+            return false;
+        }
+        var buffer = new byte[1 << 20];
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        for (var at = 0L; at < file.SizeBytes; at += buffer.Length)
+        {
+            stop.ThrowIfCancellationRequested();
+            var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, file.SizeBytes - at));
+            await file.ReadAsync(at, piece);
+            if (at == 0 && rewritten is not null)
+            {
+                Qcow2Writer.RestoreHeader(buffer.AsSpan(0, Qcow2Writer.ClusterBytes), rewritten.IsIncrement);
+            }
+            hash.AppendData(piece.Span);
+        }
+        return Convert.ToHexStringLower(hash.GetHashAndReset()) == Sha256;
+    }
+
+    /// <summary>The files of a backup folder that match a pattern, without the <c>._NAME</c> that macOS puts beside each.</summary>
+    public static IEnumerable<string> FilesIn(string folder, string pattern) =>
+        Directory.GetFiles(folder, pattern).Where(file => !Path.GetFileName(file).StartsWith("._", StringComparison.Ordinal));
 
     /// <exception cref="Refusal">It is none.</exception>
     public static BackupManifest Read(string path)

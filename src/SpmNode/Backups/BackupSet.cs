@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
 
 namespace OvirtSpm.SpmNode.Backups;
@@ -7,7 +8,8 @@ static class BackupSet
 {
     /// <param name="places">Directories or files, the full backup first.</param>
     /// <param name="disk">Its alias or its image's uuid, where the first directory has several.</param>
-    public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(IEnumerable<string> places, string? disk, CancellationToken stop)
+    public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(
+        IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
     {
         List<(string File, BackupManifest Manifest)> set = [];
         foreach (var place in places)
@@ -23,7 +25,8 @@ static class BackupSet
         }
         foreach (var (file, manifest) in set)
         {
-            if (await BackupManifest.HashAsync(file, stop) != manifest.Sha256)
+            using var content = open(file);
+            if (!await manifest.DescribesAsync(content, stop))
             {
                 throw Refusal.Damaged($"{file} is not as the backup wrote it: its checksum differs. Nothing was restored.");
             }
@@ -33,7 +36,7 @@ static class BackupSet
 
     static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> isMeant)
     {
-        var files = Directory.Exists(place) ? Directory.GetFiles(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
+        var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
         var found = files.Where(file => File.Exists(BackupManifest.PathOf(file))).Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
         var names = string.Join(", ", found.Select(one => $"'{one.Manifest.Alias ?? one.Manifest.Image}'").Order(StringComparer.Ordinal));
         return found.FindAll(one => isMeant(one.Manifest)) switch

@@ -112,7 +112,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
             throw Refusal.Conflict($"the backup {file} exists. Choose another checkpoint or directory.");
         }
         var before = Path.Combine(directory, work.Since ?? "");
-        if (disk.Base is not null && !(Directory.Exists(before) && Directory.GetFiles(before, $"*-{image}.json").Any(manifest => BackupManifest.Read(manifest).Id == disk.Base)))
+        if (disk.Base is not null && !(Directory.Exists(before)
+            && BackupManifest.FilesIn(before, $"*-{image}.json").Any(manifest => BackupManifest.Read(manifest).Id == disk.Base)))
         {
             // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {before} does not have the backup that this one continues. Without that one it cannot be restored."));

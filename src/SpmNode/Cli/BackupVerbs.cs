@@ -80,7 +80,7 @@ static class BackupVerbs
         var command = new Command("restore", "Make a new volume from a backup on this host.") { backups, disk, alias, become, lun, url, sectorSize, wait, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
-            var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), stop);
+            var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), LunAccess.OpenImage, stop);
             using var content = new LayeredDisk();
             foreach (var (file, _) in set)
             {

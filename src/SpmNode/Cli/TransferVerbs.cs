@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Backups;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Terminal;
@@ -38,6 +39,11 @@ static class TransferVerbs
                 parsed.GetValue(alias), false, ids.Next());
             using var source = await ImageSource.OpenStillAsync(path, Declared(parsed.GetValue(format)!), LunAccess.OpenImage(path));
             WarnOf(source);
+            // The increments of earlier releases are not marked in their headers.
+            if (await BackupManifest.IsIncrementAsync(path, source.File, stop))
+            {
+                throw Refusal.Conflict($"{path} is not imported: {SourceHeader.IncrementAlone}. Nothing was written.");
+            }
             await using var pool = Open(parsed);
             var volume = await TerminalProgress.RunAsync("importing", parsed.GetValue(json), progress => ImportAsync(pool, request, source, progress, stop));
             VolumeVerbs.PrintOne(volume, parsed.GetValue(json));

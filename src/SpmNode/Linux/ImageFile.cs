@@ -26,7 +26,7 @@ public sealed class ImageFile : IImageFile
             // What it is, before it is opened: opening a pipe would hang.
             if (!DeviceOpening.IsBlockDevice(path))
             {
-                return new ImageFile(path, File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
+                return new ImageFile(path, OpenUnlocked(path));
             }
             return ImageDevice.Open(path);
         }
@@ -34,6 +34,24 @@ public sealed class ImageFile : IImageFile
         {
             throw new Refusal(RefusalCode.Conflict, refused.Message);
         }
+    }
+
+    /// <summary>Opens a file for reading without the flock that .NET takes: on NFS that locks every byte, as a writer does.</summary>
+    /// <exception cref="IOException">It cannot be opened.</exception>
+    internal static SafeFileHandle OpenUnlocked(string path)
+    {
+        if (Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC, 0) is >= 0 and var descriptor)
+        {
+            return new SafeFileHandle(descriptor, ownsHandle: true);
+        }
+        var errno = Marshal.GetLastPInvokeError();
+        var why = $"{path} cannot be opened: {Errno.Text(errno)}.";
+        throw errno switch
+        {
+            Errno.ENOENT => new FileNotFoundException($"Could not find file '{path}'.", path),
+            Errno.EACCES => new UnauthorizedAccessException(why),
+            _ => new IOException(why, errno),
+        };
     }
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)

@@ -106,14 +106,15 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         // Through a descriptor: a link that takes the file's place must not lead the change elsewhere.
         using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
         FileStatus status;
-        if (Libc.statx((int)file.DangerousGetHandle(), "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) != 0
+        var descriptor = (int)file.DangerousGetHandle();
+        if (Libc.statx(descriptor, "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) != 0
             || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
         {
             return false;
         }
         var mode = status.Mode & 0b111_111_111;
         var wanted = isWritable ? mode | (mode & 0b100_100_000) >> 1 : mode & ~0b010_010_010;
-        return wanted == mode || Libc.chmod($"/proc/self/fd/{file.DangerousGetHandle()}", wanted) == 0;
+        return wanted == mode || Libc.chmod($"/proc/self/fd/{descriptor}", wanted) == 0;
     });
 
     public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be made", () =>
@@ -280,7 +281,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
                 // A link may lead out of the domain, and whoever opens a pipe waits.
                 throw new IOException($"{At(path)} is no regular file.");
             }
-            using var file = System.IO.File.OpenHandle(At(path), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var file = ImageFile.OpenUnlocked(At(path));
             var bytes = new byte[Math.Min(RandomAccess.GetLength(file), IShare.LongestText)];
             var done = 0;
             while (done < bytes.Length && RandomAccess.Read(file, bytes.AsSpan(done), done) is > 0 and var count)

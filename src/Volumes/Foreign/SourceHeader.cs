@@ -5,6 +5,10 @@ namespace OvirtSpm.Volumes.Foreign;
 /// <summary>Is a file what it is declared to be, and a whole disk in itself? Read here, before a program that follows names opens it.</summary>
 public static class SourceHeader
 {
+    /// <summary>Why an increment is not a disk.</summary>
+    public const string IncrementAlone = "it is an increment, which holds only what changed. 'spm volume restore' takes a full backup with "
+        + "its increments. For an export, put it on its base with 'qemu-img rebase -u', and flatten both with 'qemu-img convert'";
+
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async ValueTask<SourceCheck> ReadAsync(IImageArea area, DiskFormat format)
     {
@@ -49,6 +53,7 @@ public static class SourceHeader
             SourceCheck? refused = image switch
             {
                 { Extensions.BackingFile: { } below } => new SourceCheck.Refused($"it is only a part of a disk: the rest is in its backing file '{below}', which is not opened. Flatten it first ('qemu-img convert' where its files are)"),
+                { Extensions.IsIncrement: true } => new SourceCheck.Refused(IncrementAlone),
                 { Header.HasDataFile: true } => new SourceCheck.Refused($"its data is in another file{(image.Extensions.DataFile is { } data ? $", '{data}'" : "")}, which is not opened. Convert it first, where its files are"),
                 { Header.Encryption: not Qcow2Encryption.None } => new SourceCheck.Refused("it is encrypted. Decrypt it first ('qemu-img convert' with its key)"),
                 { Header.IsCorrupt: true } => new SourceCheck.Refused("its header marks it as damaged. Check it with 'qemu-img check'"),

@@ -15,6 +15,12 @@ public sealed record Qcow2Extensions(
     string? BackingFile, string? BackingFormat, string? DataFile, BitmapDirectory? BitmapDirectory, (long Offset, long Length)? LuksHeader)
 {
     private const uint EndOfList = 0, Format = 0xE2792ACA, Bitmaps = 0x23852875, Luks = 0x0537BE77, DataFileName = 0x44415441;
+    /// <summary>Our own extension, "SPMI", without data. QEMU ignores it, and keeps it when it rewrites the header.</summary>
+    internal const uint Increment = 0x53504D49;
+
+    /// <summary>The image holds only what changed since an earlier export or backup, although it names no backing file.</summary>
+    public bool IsIncrement { get; init; }
+
     private const int LongestFormat = 15, LongestName = 1023, LargestBitmapCount = 65535;
     private const long LargestDirectoryBytes = 64 << 20;
 
@@ -38,6 +44,7 @@ public sealed record Qcow2Extensions(
         string? format = null, dataFile = null;
         BitmapDirectory? bitmaps = null;
         (long, long)? luks = null;
+        var isIncrement = false;
         for (var at = header.HeaderLengthBytes; at + 8 <= end && at + 8 <= bytes.Length && U32(bytes, at) is var type && type != EndOfList;)
         {
             var length = U32(bytes, at + 4);
@@ -58,6 +65,9 @@ public sealed record Qcow2Extensions(
                 case Bitmaps when header.Autoclear.HasFlag(Qcow2Autoclear.BitmapsValid):
                     bitmaps = Directory(header, data);
                     break;
+                case Increment:
+                    isIncrement = true;
+                    break;
                 case Luks:
                     luks = LuksPlace(header, data);
                     break;
@@ -72,7 +82,7 @@ public sealed record Qcow2Extensions(
             : header.BackingNameOffset + header.BackingNameLength <= bytes.Length
                 ? Encoding.UTF8.GetString(bytes.Slice((int)header.BackingNameOffset, header.BackingNameLength))
                 : throw new Qcow2Refused(Qcow2Fault.Truncated, "it ends before the backing file's name does");
-        return new Qcow2Extensions(backing, format, header.HasDataFile ? dataFile : null, bitmaps, luks);
+        return new Qcow2Extensions(backing, format, header.HasDataFile ? dataFile : null, bitmaps, luks) { IsIncrement = isIncrement };
     }
 
     private static int End(Qcow2Header header) => header.BackingNameOffset == 0 ? header.ClusterBytes : (int)header.BackingNameOffset;

@@ -31,6 +31,19 @@ public sealed class Qcow2Writer
         end = ClusterBytes + l1.Length;
     }
 
+    /// <inheritdoc cref="Qcow2Extensions.IsIncrement"/>
+    public bool IsIncrement { get; init; }
+
+    /// <summary>Turns the first cluster of such an image back into what was written, after <c>qemu-img rebase -u</c>.</summary>
+    /// <remarks>That command adds a backing file, optional fields and extensions. Every field that locates data is kept as it is.</remarks>
+    public static void RestoreHeader(Span<byte> cluster, bool isIncrement)
+    {
+        cluster[8..20].Clear();
+        cluster[HeaderBytes..].Clear();
+        BinaryPrimitives.WriteInt32BigEndian(cluster[100..], HeaderBytes);
+        BinaryPrimitives.WriteUInt32BigEndian(cluster[HeaderBytes..], isIncrement ? Qcow2Extensions.Increment : 0);
+    }
+
     /// <param name="offsetBytes">On a cluster, and behind everything that was written before.</param>
     /// <param name="data">Whole clusters, or what the disk has of the last one.</param>
     public async Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
@@ -110,7 +123,7 @@ public sealed class Qcow2Writer
         BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(48), refcountTable);
         BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(56), refcountTableClusters);
         BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(96), RefcountOrder);
-        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(100), HeaderBytes);
+        RestoreHeader(header, IsIncrement);
         return header;
     }
 
