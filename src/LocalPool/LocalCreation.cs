@@ -8,7 +8,9 @@ namespace OvirtSpm.LocalPool;
 
 /// <summary>Makes volumes: empty, from a template or another volume, or from what comes from outside.</summary>
 /// <param name="find">By what a person calls it.</param>
-sealed class LocalCreation(ILocalStore store, LocalSpace space, LocalContents contents, TemplateShelf shelf, VolumeLocks locks, TimeProvider clock, Func<string, Task<StoredVolume>> find)
+sealed class LocalCreation(
+    ILocalStore store, LocalSpace space, LocalContents contents, TemplateShelf shelf, VolumeLocks locks, TimeProvider clock,
+    Func<string, Task<StoredVolume>> find, Action<string> note)
 {
     /// <param name="check">Refuses a name that cannot be kept.</param>
     public async Task<StoredVolume> CreateAsync(CreateVolumeRequest request, ImageOrigin? outside, Action<VolumeNotes> check, IProgress<double> progress, CancellationToken stop)
@@ -67,13 +69,27 @@ sealed class LocalCreation(ILocalStore store, LocalSpace space, LocalContents co
         var all = await store.ListAsync();
         var first = all.FirstOrDefault(other => other.Uuid == volume.Notes.Origin && other.Notes.IsTemplate);
         // Whoever brings a newer one gives it the name of the old one.
-        var template = all.Where(other => other.Notes.IsTemplate && (other.Uuid == volume.Notes.Origin || (first?.Notes.Alias is { } alias && other.Notes.Alias == alias)))
-            .MaxBy(other => other.Notes.Created)
-            ?? throw Refusal.Conflict(volume.IsThere
+        var versions = all
+            .Where(other => other.Notes.IsTemplate && (other == first || (first?.Notes.Alias is { } alias && other.Notes.Alias == alias)))
+            .OrderByDescending(other => other.Notes.Created).ToList();
+        if (versions is [])
+        {
+            throw Refusal.Conflict(volume.IsThere
                 ? $"volume {LocalDescription.Called(volume.Notes)} begins with its template each time, and that was forgotten. Add it again with the same uuid, {volume.Notes.Origin}, or take --reset off."
                 : $"the content of volume {LocalDescription.Called(volume.Notes)} is lost, and there is no template to make it from. 'spm volume delete' forgets it.");
-        using var kept = locks.Share([template.Uuid]);
-        template = await shelf.FetchAsync(template, new Progress<double>(), stop);
+        }
+        using var kept = locks.Share(versions.Select(version => version.Uuid));
+        StoredVolume template;
+        try
+        {
+            template = await shelf.FetchAsync(versions[0], new Progress<double>(), stop);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException && versions.Exists(version => version.IsThere))
+        {
+            // A broken or unreachable update must not keep machines from starting.
+            template = versions.First(version => version.IsThere);
+            note($"volume {LocalDescription.Called(volume.Notes)} begins with the older template {template.Name}: {failed.Message}");
+        }
         var size = Math.Max(volume.Notes.SizeBytes, template.Notes.SizeBytes);
         await using var draft = await store.SnapshotAsync(template, volume.Notes with { SizeBytes = size, Origin = template.Uuid, IsLinked = false });
         return await draft.PublishAsync();

@@ -56,6 +56,13 @@ static class LocalDescription
             _ => throw new InvalidOperationException("a closed set of resolutions"),
         };
 
+    /// <summary>As <see cref="Find"/>, but of templates with one name it is the newest: that is how an image is updated.</summary>
+    public static StoredVolume FindNewest(string reference, IReadOnlyList<StoredVolume> volumes, Guid domain) =>
+        volumes.Where(volume => volume.Notes.Alias == reference.Trim()).ToList() is { Count: > 1 } named
+        && named.TrueForAll(volume => volume.Notes.IsTemplate)
+            ? named.MaxBy(volume => volume.Notes.Created)!
+            : Find(reference, volumes, domain);
+
     /// <summary>Where programs of this host find it while it is attached.</summary>
     public static string PathOf(VolumeReply volume, ILocalStore store) => store.PathOf(new StoredVolume(
         new VolumeNotes(Guid.Parse(volume.Volume), volume.Format == "tree" ? VolumeContent.Tree : VolumeContent.Disk, volume.VirtualSizeBytes) { IsTemplate = volume.Role == "template" }, 0));

@@ -15,10 +15,10 @@ static class LocalReader
             (IReadOnlyList<VolumeReply>)[.. (await store.ListAsync()).Select(volume => LocalDescription.Describe(volume, store.Uuid, host, templates.Shown))])
         .On(async (GetVolumeRequest asked) =>
         {
-            var volume = LocalDescription.Find(asked.Volume, await store.ListAsync(), store.Uuid);
+            var volume = LocalDescription.FindNewest(asked.Volume, await store.ListAsync(), store.Uuid);
             return LocalDescription.Describe(await store.FindAsync(volume.Uuid) ?? volume, store.Uuid, host, templates.Shown);
         })
-        .On(async (CheckVolumeRequest asked) => Check(LocalDescription.Find(asked.Volume, await store.ListAsync(), store.Uuid)))
+        .On(async (CheckVolumeRequest asked) => Check(LocalDescription.FindNewest(asked.Volume, await store.ListAsync(), store.Uuid)))
         .On(async (GetDomainRequest _) => await DescribeAsync(store))
         .On(async (CheckDomainRequest _) => await store.CheckAsync() is var findings ? new CheckReport(findings.All(finding => finding.Ok), findings) : null!)
         .On(async (GarbageRequest _) => new GarbageReply(await store.CollectAsync(remove: false)));

@@ -14,7 +14,12 @@ namespace OvirtSpm.LocalPool;
 /// <summary>What a pool on this host's own disks needs of the host.</summary>
 /// <param name="Host">Its name, for people.</param>
 /// <param name="Imager">The tools that bring contents in and out.</param>
-sealed record LocalPorts(string Host, ITemplateSources Templates, IDiskFiles Files, Func<DiskSpace, IVolumeImager> Imager, IChoice Choice, TimeProvider Clock);
+sealed record LocalPorts(
+    string Host, ITemplateSources Templates, IDiskFiles Files, Func<DiskSpace, IVolumeImager> Imager, IChoice Choice, TimeProvider Clock)
+{
+    /// <summary>Takes warnings for the user.</summary>
+    public Action<string> Note { get; init; } = _ => { };
+}
 
 /// <summary>A pool on this host's own disks, as the one process that owns it answers for it.</summary>
 /// <remarks>No lease, no journal: nobody else comes, and each change is one step of the store.</remarks>
@@ -35,7 +40,7 @@ sealed class LocalStoragePool : IWorkingPool
         space = new LocalSpace(store);
         contents = new LocalContents(store, ports);
         shelf = new TemplateShelf(store, ports.Templates, space, ports.Clock);
-        creation = new LocalCreation(store, space, contents, shelf, locks, ports.Clock, FindAsync);
+        creation = new LocalCreation(store, space, contents, shelf, locks, ports.Clock, FindNewestAsync, ports.Note);
         handlers = LocalReader.HandlersOf(store, ports.Host, ports.Templates)
             .On((GarbageRequest asked) => CollectAsync(asked.Collect))
             .On((CreateVolumeRequest asked, IProgress<double>? progress, CancellationToken stop) => CreateAsync(asked, null, progress, stop))
@@ -47,7 +52,7 @@ sealed class LocalStoragePool : IWorkingPool
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => MeasureAsync(asked.Volume, stop))
             .On(async (AddTemplateRequest asked) => Introduce(await shelf.AddAsync(asked, RefuseBadAlias), await store.ListAsync()))
             .On(async (FetchTemplateRequest asked, IProgress<double>? progress, CancellationToken stop) =>
-                Describe(await shelf.FetchAsync(Template(await FindAsync(asked.Volume)), progress ?? new Progress<double>(), stop)))
+                Describe(await shelf.FetchAsync(Template(await FindNewestAsync(asked.Volume)), progress ?? new Progress<double>(), stop)))
             .On<ForgetTemplateRequest, DeleteVolumeReply>(ForgetAsync);
     }
 
@@ -67,6 +72,9 @@ sealed class LocalStoragePool : IWorkingPool
 
     /// <exception cref="Refusal">Unknown or ambiguous.</exception>
     public async Task<StoredVolume> FindAsync(string reference) => LocalDescription.Find(reference, await store.ListAsync(), store.Uuid);
+
+    async Task<StoredVolume> FindNewestAsync(string reference) =>
+        LocalDescription.FindNewest(reference, await store.ListAsync(), store.Uuid);
 
     /// <summary>Gives programs of this host a way to a volume. One that resets begins with its template as that is now.</summary>
     public async Task<(StoredVolume Volume, string Path)> AttachAsync(string reference, bool readOnly, CancellationToken stop = default)

@@ -3,6 +3,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Foreign;
 using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -82,8 +83,34 @@ static class TemplateVerbs
             var made = await pool.AskAsync(new AddTemplateRequest(
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(parsed.GetValue(uri)!), parsed.GetValue(format) ?? "", parsed.GetValue(alias), parsed.GetValue(devices)));
             VolumeVerbs.PrintOne(made, parsed.GetValue(json));
-            VolumeVerbs.WarnOfNamesakes(made);
+            var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
+            // Among templates the newest one has the name.
+            if (Array.Exists(namesakes, other => other.Role != "template"))
+            {
+                VolumeVerbs.WarnOfNamesakes(made);
+            }
+            if (parsed.GetValue(format) == "raw" && File.Exists(parsed.GetValue(uri)))
+            {
+                await WarnOfContentAsync(parsed.GetValue(uri)!);
+            }
         }, format, alias, uuid, devices);
+    }
+
+    /// <summary>Here, where the user sees it: a node that fetches the file later can only log it.</summary>
+    static async Task WarnOfContentAsync(string path)
+    {
+        try
+        {
+            using var file = LunAccess.OpenImage(path);
+            if (await SourceHeader.ReadAsync(file, DiskFormat.Raw) is SourceCheck.Whole { Doubt: { } doubt })
+            {
+                await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {path} {doubt}."));
+            }
+        }
+        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException or Refusal)
+        {
+            // Only the node has to be able to read it.
+        }
     }
 
     /// <summary>A node may run in another directory.</summary>

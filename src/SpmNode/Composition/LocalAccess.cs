@@ -58,5 +58,8 @@ static class LocalAccess
     /// <param name="scratch">Where the sockets for QEMU's tools are.</param>
     public static LocalPorts Ports(string host, string scratch) => new(
         host, new TemplateSources(new UnixVolumeServer(), scratch, LunAccess.OpenImage, new LocalFiles(), ThisHost.BootClock, note => Console.Error.WriteLine($"spm: {note}")), new LocalFiles(),
-        disks => new QemuImager(disks, new UnixVolumeServer(), scratch, ThisHost.BootClock), ThisHost.Choice, ThisHost.BootClock);
+        disks => new QemuImager(disks, new UnixVolumeServer(), scratch, ThisHost.BootClock), ThisHost.Choice, ThisHost.BootClock)
+    {
+        Note = note => Console.Error.WriteLine($"spm: {note}"),
+    };
 }

@@ -99,6 +99,10 @@ sealed class TemplateSources(
             return new TreeSource(file, shown, origin.AllowDevices, clock);
         }
         var image = await ImageSource.OpenStillAsync(shown, Enum.Parse<DiskFormat>(origin.Format, ignoreCase: true), file);
+        if (image.Doubt is { } doubt)
+        {
+            note(doubt);
+        }
         return new DiskSource(await QemuTransfer.OpenAsync(server, scratch, image, clock, stop), disks);
     }
 

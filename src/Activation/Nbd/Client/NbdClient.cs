@@ -88,8 +88,18 @@ sealed class NbdClient : IAsyncDisposable
     public Task<uint> WriteAsync(long offset, ReadOnlyMemory<byte> data, CancellationToken stop) =>
         SendAsync(Write, offset, data.Length, data, default, stop);
 
-    public Task<uint> ReadAsync(long offset, Memory<byte> target, CancellationToken stop) =>
-        SendAsync(Read, offset, target.Length, default, target, stop);
+    public async Task<uint> ReadAsync(long offset, Memory<byte> target, CancellationToken stop)
+    {
+        for (var done = 0; done < target.Length; done += terms.LargestBytes)
+        {
+            var piece = target.Slice(done, Math.Min(terms.LargestBytes, target.Length - done));
+            if (await SendAsync(Read, offset + done, piece.Length, default, piece, stop) is not 0 and var error)
+            {
+                return error;
+            }
+        }
+        return 0;
+    }
 
     /// <summary>At most 1 GiB at a time.</summary>
     public Task<uint> ZeroAsync(long offset, int length, CancellationToken stop) => SendAsync(WriteZeroes, offset, length, default, default, stop);

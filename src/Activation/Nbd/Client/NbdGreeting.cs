@@ -5,7 +5,8 @@ namespace OvirtSpm.Activation.Nbd.Client;
 
 /// <param name="HasMap">The server says where the export has data.</param>
 /// <param name="BlockBytes">Requests begin and end at multiples of it.</param>
-readonly record struct NbdTerms(long SizeBytes, bool HasMap, int BlockBytes);
+/// <param name="LargestBytes">No request is longer.</param>
+readonly record struct NbdTerms(long SizeBytes, bool HasMap, int BlockBytes, int LargestBytes);
 
 /// <summary>How an NBD client and a server agree on an export: NBD_OPT_GO after fixed-newstyle greetings.</summary>
 /// <remarks>
@@ -26,6 +27,10 @@ static class NbdGreeting
     const uint Acknowledge = 1, Info = 3, MetaContext = 4, ErrorBit = 0x8000_0000;
     const ushort Export = 0, BlockSize = 3;
     const int LargestBlock = 64 * 1024;
+
+    /// <summary>What every server takes that names no limit.</summary>
+    const uint UsualLargest = 32 << 20;
+
     const int LongestReply = 64 * 1024, MostReplies = 64;
 
     /// <param name="withMap">Ask for the map and the smallest request, too; a server that has neither is no worse for it.</param>
@@ -54,7 +59,11 @@ static class NbdGreeting
         }
         var size = InfoOf(replies, Export) ?? throw new IOException($"the NBD server opened '{export}' without its size");
         var block = InfoOf(replies, BlockSize) is { } told ? BinaryPrimitives.ReadUInt32BigEndian(told.AsSpan(2)) : 1;
-        return block is > 0 and <= LargestBlock ? new NbdTerms(BinaryPrimitives.ReadInt64BigEndian(size.AsSpan(2)), hasMap, (int)block)
+        var largest = InfoOf(replies, BlockSize) is { Length: >= 14 } limits
+            ? Math.Min(BinaryPrimitives.ReadUInt32BigEndian(limits.AsSpan(10)), UsualLargest) : UsualLargest;
+        return block is > 0 and <= LargestBlock
+            ? new NbdTerms(
+                BinaryPrimitives.ReadInt64BigEndian(size.AsSpan(2)), hasMap, (int)block, (int)Math.Max(block, largest / block * block))
             : throw new IOException($"the NBD server wants requests of {block} bytes at least");
     }
 

@@ -211,10 +211,13 @@ sealed class BtrfsStore : ILocalStore
 
     public Task TendAsync(CancellationToken stop) => trash.RunAsync(stop);
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        owner?.Dispose();
-        return ValueTask.CompletedTask;
+        using (owner)
+        {
+            // Without a node nothing else frees the space of what a command has deleted.
+            await (owner is null ? Task.CompletedTask : trash.EmptyAsync());
+        }
     }
 
     /// <summary>One step: from there on everybody sees it, whatever happens to this process.</summary>

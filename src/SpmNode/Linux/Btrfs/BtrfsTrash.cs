@@ -21,19 +21,28 @@ sealed class BtrfsTrash(string folder)
     {
         while (!stop.IsCancellationRequested)
         {
-            try
-            {
-                await woken.WaitAsync(Interval, stop);
-                await Task.Run(() => Directory.EnumerateFileSystemEntries(folder).ToList().ForEach(Delete), stop);
-            }
-            catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
-            {
-                // Still mounted somewhere, or the file system is full: tried again.
-            }
-            catch (OperationCanceledException)
-            {
-                return;
-            }
+            await ((Task)woken.WaitAsync(Interval, stop)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await EmptyAsync();
+        }
+    }
+
+    public Task EmptyAsync() => Task.Run(() => Attempt(() =>
+    {
+        foreach (var path in Directory.GetFileSystemEntries(folder))
+        {
+            Attempt(() => Delete(path));
+        }
+    }));
+
+    static void Attempt(Action delete)
+    {
+        try
+        {
+            delete();
+        }
+        catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
+        {
+            // Still mounted somewhere, or the file system is full: tried again.
         }
     }
 

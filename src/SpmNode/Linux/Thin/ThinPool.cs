@@ -22,6 +22,9 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
     double bytesPerSecond;
     TimeSpan latency;
 
+    /// <summary>Why the last attempt to look after the pool failed.</summary>
+    volatile string? failure;
+
     /// <returns>Null: the pool is not active.</returns>
     public PoolState? StateOf(ThinGroup group) => kernel?.StatusOf(group.PoolMap) is var (_, table, status) ? PoolState.Parse(table, status) : null;
 
@@ -52,10 +55,12 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
             try
             {
                 await StepAsync();
+                failure = null;
             }
             catch (Exception later) when (later is IOException or Refusal)
             {
-                // Another program works on the group, or a device is away: the next look tries again, and warnings say what is wrong.
+                // Another program works on the group, or a device is away: the next look tries again.
+                failure = later.Message.TrimEnd('.');
             }
             await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -67,6 +72,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
         var (name, pool) = (group.Group.Name, $"{group.Group.Name}/{group.Pool.Name}");
         return state is null ? [$"the pool {pool} is not active: 'lvchange -ay {pool}' says why"]
             : Broken(group, state) is { } problem ? [problem]
+            : failure is { } why ? [$"the pool {pool} cannot grow, and guests' writes fail once it is full: {why}"]
             : IsLow(state) && group.FreeBytes == 0 ? [$"metadata of the pool {pool} take {SizeText.Format(state.UsedMetadata)} of {SizeText.Format(state.MetadataBytes)}, and volume group {name} has nothing left for them: 'vgextend {name} DEVICE', or delete volumes"]
             : [];
     }
@@ -107,7 +113,10 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
                 }
             }
             // A write waits for as long as there is something to wait for; after that its guest has to know.
-            var canGrow = RoomOf(await look(), state) >= extent;
+            group = await look();
+            // Read again: the kernel shows a pool that ran full as failing, until it has grown.
+            state = StateOf(group) ?? state;
+            var canGrow = RoomOf(group, state) >= extent;
             if (canGrow == state.FailsWhenFull)
             {
                 await lvm.RunAsync($"pool {pool} is as it was", "lvchange", "--errorwhenfull", canGrow ? "n" : "y", pool);
