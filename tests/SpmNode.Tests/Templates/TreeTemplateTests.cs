@@ -163,7 +163,8 @@ public sealed class TreeTemplateTests
             System.Text.Encoding.ASCII.GetBytes(Convert.ToString(bytes.AsSpan(block, 512).ToArray().Sum(value => value), 8).PadLeft(6, '0')).CopyTo(bytes, block + 148);
             try
             {
-                _ = ArchiveCopy.RunAsync(new HeldStream(new MemoryStream(sample.Cut ? bytes[..at] : bytes), Stream.Null), new TreeRules(allowDevices: true), default).GetAwaiter().GetResult();
+                _ = ArchiveCopy.RunAsync(new ArchivePipe(new MemoryStream(sample.Cut ? bytes[..at] : bytes), Stream.Null),
+                    new TreeRules(allowDevices: true), default).GetAwaiter().GetResult();
             }
             catch (Exception refused) when (refused is IOException or InvalidDataException)
             {

@@ -1,86 +1,97 @@
 using System.Formats.Tar;
-using System.Globalization;
-using System.Text;
 
 namespace OvirtSpm.SpmNode.Templates.Trees;
 
 /// <summary>Reads an archive once, and gives tar each file of it that the rules allow.</summary>
 /// <remarks>
-/// A header is 512 bytes, its sum at 148 in octal digits, counted with blanks in their place; two blocks of zeros end an archive (POSIX, pax).
+/// .NET's <see cref="TarReader"/> fails on a newline in an attribute and on ids above 2^31, which root file systems have.
+/// Whatever tar could read differently than this class is refused: a file that only tar saw would escape the rules.
 /// </remarks>
 static class ArchiveCopy
 {
-    const int Block = 512, SumAt = 148, SumBytes = 8, PieceBytes = 1 << 20;
+    /// <summary>A name, or all extended attributes of one file.</summary>
+    const int LongestExtension = 4 << 20;
 
     /// <returns>A clause about the archive: why it is not taken; null when all of it went to tar.</returns>
-    /// <exception cref="IOException">What comes is no archive or damaged, nothing comes any more, or tar takes nothing.</exception>
-    public static async Task<string?> RunAsync(HeldStream archive, TreeRules rules, CancellationToken stop)
+    /// <exception cref="IOException">Nothing comes any more, or tar takes nothing.</exception>
+    /// <exception cref="InvalidDataException">It is no archive, or a damaged one.</exception>
+    public static async Task<string?> RunAsync(ArchivePipe archive, TreeRules rules, CancellationToken stop)
     {
-        await using var reader = new TarReader(archive, leaveOpen: true);
-        for (var padding = 0; ;)
+        // The headers that describe the next file. Tar gets them when that file has been checked.
+        OrderedDictionary<TarEntryType, (TarHeader Header, byte[] Data)> held = [];
+        while (true)
         {
-            archive.Hold();
-            TarEntry? entry;
-            try
+            var header = new TarHeader(await archive.ReadAsync(TarHeader.Bytes, stop));
+            if (header.IsEnd)
             {
-                entry = await NextAsync(reader, stop);
-            }
-            catch (NotSupportedException unknown)
-            {
-                // Sparse files of GNU's old format, parts of several volumes.
-                return $"it has a file of a kind that cannot be checked ({unknown.Message.TrimEnd('.')}). Pack it with 'tar --format=pax'";
-            }
-            if (archive.Held.Length < padding + Block)
-            {
-                throw new EndOfStreamException("the end of the archive is missing");
-            }
-            var header = archive.Held[^Block..];
-            if (entry is null)
-            {
-                if (header.ContainsAnyExcept((byte)0))
-                {
-                    throw new InvalidDataException("it has a header without a sum");
-                }
-                await archive.PassAsync(stop);
+                await archive.WriteAsync(new byte[2 * TarHeader.Bytes], stop);
                 return rules.WhyNoSystem();
             }
-            if (!IsWhole(header))
+            if (!header.HasRightSum)
             {
                 throw new InvalidDataException("the sum of a header is wrong");
             }
-            if (rules.WhyNot(entry) is { } why)
+            if (header.Type is TarEntryType.GlobalExtendedAttributes)
+            {
+                var data = await ReadExtensionAsync(archive, header, stop);
+                var keys = new PaxRecords(data).Keys;
+                if (keys.Any(key => key is "path" or "linkpath" or "size" || key.StartsWith("GNU.", StringComparison.Ordinal)))
+                {
+                    return "it has one name for all files";
+                }
+                await WriteExtensionAsync(archive, header, data, stop);
+            }
+            else if (header.Type is TarEntryType.ExtendedAttributes or TarEntryType.LongPath or TarEntryType.LongLink)
+            {
+                if (!held.TryAdd(header.Type, (header, await ReadExtensionAsync(archive, header, stop))))
+                {
+                    throw new InvalidDataException("a file has two headers of one kind");
+                }
+            }
+            else if (await CopyFileAsync(archive, rules, header, held, stop) is { } why)
             {
                 return why;
             }
-            await archive.PassAsync(stop);
-            if (entry.DataStream is { } data)
-            {
-                await data.CopyToAsync(Stream.Null, PieceBytes, stop);
-            }
-            padding = (int)(-entry.Length & (Block - 1));
         }
     }
 
-    static async Task<TarEntry?> NextAsync(TarReader reader, CancellationToken stop)
+    static async Task<string?> CopyFileAsync(
+        ArchivePipe archive, TreeRules rules, TarHeader header, OrderedDictionary<TarEntryType, (TarHeader Header, byte[] Data)> held,
+        CancellationToken stop)
     {
-        try
+        string? Long(TarEntryType type) => held.TryGetValue(type, out var text) ? TarHeader.Text(text.Data) : null;
+        var pax = held.TryGetValue(TarEntryType.ExtendedAttributes, out var extended) ? new PaxRecords(extended.Data) : PaxRecords.None;
+        var stored = pax.Text("path") ?? Long(TarEntryType.LongPath) ?? header.Name;
+        var entry = new TreeEntry(
+            header.Type, pax.Text("GNU.sparse.name") ?? stored, stored, pax.Text("linkpath") ?? Long(TarEntryType.LongLink) ?? header.Link);
+        if (rules.WhyNot(entry) is { } why)
         {
-            return await reader.GetNextEntryAsync(copyData: false, stop);
+            return why;
         }
-        catch (Exception garbled) when (garbled is FormatException or InvalidOperationException or ArgumentException or OverflowException)
+        var size = pax.Size ?? header.Size;
+        var hasContent = entry.Type is TarEntryType.RegularFile or TarEntryType.V7RegularFile or TarEntryType.ContiguousFile
+            && !entry.Name.EndsWith('/');
+        if (size > 0 && !hasContent)
         {
-            throw new InvalidDataException(garbled.Message, garbled);
+            // Tar would read that content as further headers.
+            throw new InvalidDataException("a link, a directory or a device has content");
         }
+        foreach (var (type, (before, data)) in held)
+        {
+            await WriteExtensionAsync(
+                archive, before, type == TarEntryType.ExtendedAttributes ? [.. data, .. pax.MissingAcls()] : data, stop);
+        }
+        held.Clear();
+        await archive.WriteAsync(header.Block, stop);
+        await archive.CopyAsync(TarHeader.Padded(size), stop);
+        return null;
     }
 
-    static bool IsWhole(ReadOnlySpan<byte> header)
-    {
-        var sum = SumBytes * ' ';
-        for (var at = 0; at < Block; at++)
-        {
-            sum += at is >= SumAt and < SumAt + SumBytes ? 0 : header[at];
-        }
-        var digits = Encoding.ASCII.GetString(header.Slice(SumAt, SumBytes)).Trim(' ', '\0');
-        return digits == Convert.ToString(sum, 8).PadLeft(digits.Length, '0').ToString(CultureInfo.InvariantCulture);
-    }
+    static async Task<byte[]> ReadExtensionAsync(ArchivePipe archive, TarHeader header, CancellationToken stop) =>
+        header.Size <= LongestExtension
+            ? (await archive.ReadAsync((int)TarHeader.Padded(header.Size), stop))[..(int)header.Size]
+            : throw new InvalidDataException($"the header of one file has more than {LongestExtension >> 20} MiB");
+
+    static Task WriteExtensionAsync(ArchivePipe archive, TarHeader header, byte[] data, CancellationToken stop) => archive.WriteAsync(
+        (byte[])[.. header.WithSize(data.Length).Block, .. data, .. new byte[TarHeader.Padded(data.Length) - data.Length]], stop);
 }

@@ -2,6 +2,10 @@ using System.Formats.Tar;
 
 namespace OvirtSpm.SpmNode.Templates.Trees;
 
+/// <param name="Name">As tar creates it.</param>
+/// <param name="StoredName">In its header; another one for a sparse file.</param>
+sealed record TreeEntry(TarEntryType Type, string Name, string StoredName, string LinkName);
+
 /// <summary>What a container's root file system may have in it, and must have.</summary>
 sealed class TreeRules(bool allowDevices)
 {
@@ -12,32 +16,28 @@ sealed class TreeRules(bool allowDevices)
     string? above;
 
     /// <returns>A clause about the archive: why it is not taken; null when this file may be.</returns>
-    public string? WhyNot(TarEntry entry)
+    public string? WhyNot(TreeEntry entry)
     {
-        if (entry is PaxGlobalExtendedAttributesTarEntry all)
-        {
-            // Tar would take them for each file's own, behind our back.
-            return all.GlobalExtendedAttributes.Keys.Any(key => key is "path" or "linkpath" or "size" || key.StartsWith("GNU.", StringComparison.Ordinal)) ? "it has one name for all files" : null;
-        }
-        // A sparse file has its own name among the attributes.
-        var typed = entry is PaxTarEntry pax && pax.ExtendedAttributes.TryGetValue("GNU.sparse.name", out var real) ? real : entry.Name;
-        if (PartsOf(typed) is not { } parts || PartsOf(entry.Name) is null)
+        var typed = entry.Name;
+        if (PartsOf(typed) is not { } parts || PartsOf(entry.StoredName) is null)
         {
             return $"its file '{Readable(typed)}' would lie outside of the tree. Pack it with 'tar -C TREE -c .'";
         }
-        if (parts.Count == 0 && entry.EntryType != TarEntryType.Directory)
+        if (parts.Count == 0 && entry.Type != TarEntryType.Directory)
         {
             return "something else than a directory stands for the tree itself";
         }
-        Note(parts, entry.EntryType);
-        return entry.EntryType switch
+        Note(parts, entry.Type);
+        return entry.Type switch
         {
             TarEntryType.Directory or TarEntryType.RegularFile or TarEntryType.V7RegularFile or TarEntryType.ContiguousFile or TarEntryType.Fifo => null,
             TarEntryType.HardLink => PartsOf(entry.LinkName) is { Count: > 0 } ? null : LeadsOut(typed, entry),
             TarEntryType.SymbolicLink => IsInside(parts.Count - 1, entry.LinkName) ? null : LeadsOut(typed, entry),
             TarEntryType.BlockDevice or TarEntryType.CharacterDevice => allowDevices ? null
                 : $"'{Readable(typed)}' is a device node, through which a container reaches hardware of this host. Pack it with --exclude='./dev/*', or add it with --allow-devices",
-            _ => $"'{Readable(typed)}' is of the unknown kind '{Readable($"{(char)entry.EntryType}")}'",
+            TarEntryType.SparseFile or TarEntryType.MultiVolume or TarEntryType.TapeVolume or TarEntryType.DirectoryList =>
+                $"it has a file of a kind that cannot be checked ({entry.Type}). Pack it with 'tar --format=pax'",
+            _ => $"'{Readable(typed)}' is of the unknown kind '{Readable($"{(char)entry.Type}")}'",
         };
     }
 
@@ -55,7 +55,8 @@ sealed class TreeRules(bool allowDevices)
         }
     }
 
-    static string LeadsOut(string name, TarEntry entry) => $"its link '{Readable(name)}' leads out of the tree, to '{Readable(entry.LinkName)}'";
+    static string LeadsOut(string name, TreeEntry entry) =>
+        $"its link '{Readable(name)}' leads out of the tree, to '{Readable(entry.LinkName)}'";
 
     /// <returns>Null when it lies elsewhere than below the tree.</returns>
     static List<string>? PartsOf(string name)

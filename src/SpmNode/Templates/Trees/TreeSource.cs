@@ -53,7 +53,7 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
     /// <returns>A clause about the archive: why it is not taken; null when all of it is there.</returns>
     async Task<string?> CopyAsync(Stream from, PipeTool? unpacker, PipeTool tar, Task feeding, CancellationToken stop)
     {
-        await using var archive = new HeldStream(from, tar.Input);
+        var archive = new ArchivePipe(from, tar.Input);
         string? why;
         try
         {
