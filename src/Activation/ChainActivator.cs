@@ -33,7 +33,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         await changing.WaitAsync();
         try
         {
-            var view = await LunReader.SettledViewAsync(domain, clock);
+            var view = await LunReader.SettledViewAsync(domain, clock, reference);
             var chain = Chain(view, reference);
             foreach (var layer in chain)
             {
@@ -61,7 +61,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                     added.Insert(0, active.Volume);
                 }
                 // G1: a mark may have come since, too.
-                if (!Chain(await LunReader.SettledViewAsync(domain, clock), chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
+                var settled = await LunReader.SettledViewAsync(domain, clock, chain[0].Name);
+                if (!Chain(settled, chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
                 {
                     throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed while it was being activated; try again.");
                 }

@@ -116,7 +116,7 @@ sealed partial class VolumeActivator(
                 // R12: without a host id nothing new is activated; what is active goes on.
                 throw Refusal.Unavailable("this node does not hold its host id now, so it activates no volumes. See 'spm status'.");
             }
-            var before = await LunReader.ViewAsync(domain);
+            var before = await LunReader.ViewAsync(domain, reference);
             var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.Volumes);
             domain.Devices.Require(before.Group, volume.Name);
             if (active.TryGetValue(volume.Uuid, out var there))
@@ -173,7 +173,7 @@ sealed partial class VolumeActivator(
                     ? $"the activation map of {name} cannot be read, so volume {volume.Name} counts as active there."
                     : $"volume {volume.Name} is active for writing on {name}; deactivate it there first.");
             }
-            var view = await LunReader.SettledViewAsync(domain, clock);
+            var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);
             var now = GuestDisk.Usable(view.Find(volume.Name), readOnly, view.Volumes);
             if (now.Tags.Slot != slot)
             {

@@ -19,6 +19,25 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         return new DomainView(domain, group, VolumeCatalogue.Join(domain.Uuid, facts, slots.GetValueOrDefault));
     }
 
+    /// <summary>A view that is right for one volume, and reads only the slots that matter to it.</summary>
+    /// <param name="reference">Anything but a whole uuid needs all slots: aliases are stored there.</param>
+    public static async Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group, string? reference)
+    {
+        if (Guid.TryParseExact(reference, "D", out var uuid) && group.Find($"{uuid}") is not null)
+        {
+            var facts = VolumeCatalogue.Around($"{uuid}", group.LogicalVolumes.Select(Facts));
+            var slots = await new SlotStore(domain.Slots, domain.Uuid, domain.SlotLayout).ReadAsync(VolumeCatalogue.TakenSlots(facts));
+            var view = new DomainView(domain, group, VolumeCatalogue.Join(domain.Uuid, facts, slots.GetValueOrDefault));
+            // The slot's word counts, and a damaged or half written one may name a parent that the tags do not.
+            if (facts.Count == group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name))
+                || view.Volumes.All(volume => volume.Parent == Guid.Empty || view.Find(volume.Parent) is not null))
+            {
+                return view;
+            }
+        }
+        return await ReadAsync(domain, group);
+    }
+
     public static VolumeFacts Facts(LogicalVolume lv) => new(lv.Name, lv.Tags, lv.SizeBytes);
 
     /// <exception cref="Refusal">Unknown or ambiguous.</exception>

@@ -27,6 +27,8 @@ namespace OvirtSpm.BlockPool;
 /// <summary>A pool on a volume group, as its SPM answers for it. Lives as long as the SPM's term.</summary>
 sealed class BlockStoragePool : ILeadingPool
 {
+    static readonly TimeSpan WarningsLast = TimeSpan.FromSeconds(3);
+
     readonly RequestHandlers handlers;
     readonly SpmTerm term;
     readonly ActivationMaps maps;
@@ -47,12 +49,14 @@ sealed class BlockStoragePool : ILeadingPool
     readonly GarbageCollection garbage;
     readonly GrantChanges grants;
     readonly ILogger log;
+    readonly TimeProvider clock;
     volatile SeenSpace? space;
+    volatile SeenWarnings? warnings;
 
     public BlockStoragePool(
         SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock, PoolCounters counters, ILogger log)
     {
-        (this.term, this.maps, this.membership, this.counters, this.log) = (term, maps, membership, counters, log);
+        (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
         requests = new RequestDeduplicator(term.Journal);
         devices = new DeviceAddition(term, choice);
         removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync, (what, bytes) => new WorkProgress(what, bytes, clock, log.Say).Add);
@@ -118,6 +122,10 @@ sealed class BlockStoragePool : ILeadingPool
     }
 
     public int VolumeCount => term.Volumes.Group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name));
+
+    /// <summary>Asked for every second, and costs a walk over all volumes.</summary>
+    public IReadOnlyList<string> Warnings => (warnings is { } last && clock.GetElapsedTime(last.At) < WarningsLast ? last
+        : warnings = new(clock.GetTimestamp(), VolumeWarnings.Of(term.Volumes.View().Volumes, SlotGeometry.MaximumVolumes))).Texts;
 
     public Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name) => new DeadHost(term, membership, log).ConfirmAsync(hosts, name);
 
@@ -235,6 +243,8 @@ sealed class BlockStoragePool : ILeadingPool
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     sealed record SeenSpace(VolumeGroup Group, PoolSpace Space);
+
+    sealed record SeenWarnings(long At, IReadOnlyList<string> Texts);
 
     VolumeReply Describe(VolumeInfo volume) => term.Volumes.View().Describe(volume, []);
 

@@ -69,9 +69,11 @@ sealed class LunReader(ILun lun) : IStoragePool
     }
 
     /// <summary>The group as it is now; a writer at work is waited out by reading again.</summary>
-    public static async Task<DomainView> ViewAsync(PoolDomain domain) => await ViewAsync(domain, await domain.ReadMetadataAsync());
+    /// <param name="only">The one volume that the caller is interested in; null for all.</param>
+    public static async Task<DomainView> ViewAsync(PoolDomain domain, string? only = null) =>
+        await ViewAsync(domain, await domain.ReadMetadataAsync(), only);
 
-    /// <summary>As <see cref="ViewAsync(PoolDomain)"/>, but only what every copy names: for whoever serves volumes by it.</summary>
+    /// <summary>As <see cref="ViewAsync(PoolDomain, string)"/>, but only what every copy names: for whoever serves volumes by it.</summary>
     /// <remarks><code>
     /// former SPM                      SPM of now                      this host
     /// commit 46: header 1 hangs
@@ -83,7 +85,7 @@ sealed class LunReader(ILun lun) : IStoragePool
     /// </code>What one header names may never have been committed; header 2 is written only while the lease holds (R2). A copy that cannot be
     /// read at all is left out: the other one has to do then.</remarks>
     /// <exception cref="Refusal">The copies go on naming different texts: an SPM ended in the middle of a commit, and another one settles it.</exception>
-    public static async Task<DomainView> SettledViewAsync(PoolDomain domain, TimeProvider clock)
+    public static async Task<DomainView> SettledViewAsync(PoolDomain domain, TimeProvider clock, string? only = null)
     {
         VolumeGroupRead? before = null;
         for (var started = clock.GetTimestamp(); ;)
@@ -91,12 +93,12 @@ sealed class LunReader(ILun lun) : IStoragePool
             var read = await domain.ReadMetadataAsync();
             if (read.Copies.FirstOrDefault(copy => copy.State is CopyState.Stale) is not { } stale)
             {
-                return await ViewAsync(domain, read);
+                return await ViewAsync(domain, read, only);
             }
             if (before?.Group is { } known && read.Group is { } now && known.Epoch == now.Epoch && known.Seqno < now.Seqno)
             {
                 // A busy SPM is hardly ever met between two commits. But it begins one only when the one before is on every copy.
-                return await ViewAsync(domain, before);
+                return await ViewAsync(domain, before, only);
             }
             before = read;
             if (clock.GetElapsedTime(started) >= SettlingLimit)
@@ -108,7 +110,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         }
     }
 
-    static async Task<DomainView> ViewAsync(PoolDomain domain, VolumeGroupRead read)
+    static async Task<DomainView> ViewAsync(PoolDomain domain, VolumeGroupRead read, string? only)
     {
         if (read.Group is not { } group)
         {
@@ -124,7 +126,7 @@ sealed class LunReader(ILun lun) : IStoragePool
             throw Refusal.Damaged($"{domain.Lun.Path}: {moved}. Stop this node and run 'spm domain check --lun'.");
         }
         domain.Seen.Saw(group);
-        return await DomainView.ReadAsync(domain, group);
+        return await DomainView.ReadAsync(domain, group, only);
     }
 
     public static async Task<IReadOnlyList<VolumeReply>> DescribeAsync(DomainView view)

@@ -70,6 +70,8 @@ sealed class FileStoragePool : ILeadingPool
 
     public int VolumeCount => term.Volumes.Count;
 
+    public IReadOnlyList<string> Warnings => VolumeWarnings.Of(term.Volumes.All, mostVolumes: null);
+
     /// <summary>What it answers.</summary>
     public IEnumerable<Type> Answered => handlers.Answered;
 

@@ -8,8 +8,8 @@ namespace OvirtSpm.Activation.Nbd;
 /// <summary>Bounds and helpers of a server.</summary>
 public sealed record NbdServerOptions
 {
-    /// <summary>Clients of one socket at a time; one more is turned away.</summary>
-    public int ConnectionsMax { get; init; } = 16;
+    /// <summary>Clients of one socket at a time; one more is turned away. Every guest of a template connects to its socket.</summary>
+    public int ConnectionsMax { get; init; } = 4096;
 
     /// <summary>Requests of one client under way. QEMU sends at most 16.</summary>
     public int RequestsMax { get; init; } = 64;

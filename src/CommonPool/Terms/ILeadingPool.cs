@@ -15,6 +15,9 @@ interface ILeadingPool : IWorkingPool
     /// <summary>Virtual disks, unfinished ones among them.</summary>
     int VolumeCount { get; }
 
+    /// <inheritdoc cref="VolumeWarnings"/>
+    IReadOnlyList<string> Warnings { get; }
+
     /// <summary>C8: what former SPMs left open, for as long as the term lasts.</summary>
     Task RecoverAsync(CancellationToken stop);
 

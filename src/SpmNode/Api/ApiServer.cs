@@ -35,6 +35,10 @@ static class ApiServer
             {
                 kestrel.ListenHandle((ulong)door.Handle, connections =>
                 {
+                    if (door == listener)
+                    {
+                        connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), doors.Audit).Guard);
+                    }
                     connections.Use(access.Remember);
                     if (door == listener && doors.Members is { } members)
                     {

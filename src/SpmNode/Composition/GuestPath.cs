@@ -47,6 +47,7 @@ sealed class GuestPath
 
     public UnixVolumeServer Server(SocketGroup? guests) => new()
     {
+        Log = log,
         KeepsClients = true, Guests = guests, UsesRings = noRings is null, NoRing = why => log.Warn($"one guest's disk is served by threads, which is slower: {why}"),
     };
 }

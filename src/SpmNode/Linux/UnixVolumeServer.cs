@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Activation;
 using OvirtSpm.Activation.Nbd;
 using OvirtSpm.SpmNode.Linux.Rings;
@@ -23,10 +25,16 @@ sealed class UnixVolumeServer : IVolumeServer
     /// <summary>Told when a connection gets none after all, and why.</summary>
     public Action<string>? NoRing { get; init; }
 
+    public ILogger Log { get; init; } = NullLogger.Instance;
+
     public IServedVolume Serve(string socketPath, INbdExport export)
     {
         var clients = KeepsClients ? new SocketClients(socketPath) : null;
-        var own = options with { ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo, StreamOf = StreamOf };
+        var own = options with
+        {
+            ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo,
+            StreamOf = StreamOf, Logger = Log,
+        };
         return new Served(NbdServer.Start(socketPath, export, own), clients);
     }
 

@@ -59,6 +59,13 @@ static class NodeWarnings
         {
             Add(monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
         }
+        (node.Pool?.Warnings ?? []).ToList().ForEach(warning => Add(Care, warning));
+        if (node.Membership.Keeper?.Hosts.Snapshot().Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0) is { } used
+            && VolumeWarnings.IsNear(used, HostIdChoice.Last))
+        {
+            Add(Care, $"{used} of the pool's {HostIdChoice.Last} host ids are taken. "
+                + "Give a new host the --host-id of one that is gone for good");
+        }
         if (space is { Rules.Wrong: { Count: > 0 } wrong })
         {
             Add(Care, $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' writes them anew");

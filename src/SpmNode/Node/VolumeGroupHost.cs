@@ -88,7 +88,7 @@ sealed class VolumeGroupHost(
 
     public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
     {
-        var view = await LunReader.ViewAsync(domain);
+        var view = await LunReader.ViewAsync(domain, reference);
         var volume = view.Find(reference);
         if (activator.Find(volume.Uuid) is null && volume.Tags.Slot is { } slot)
         {
@@ -111,7 +111,7 @@ sealed class VolumeGroupHost(
 
     async Task<VolumeReply> GetVolumeAsync(string reference)
     {
-        var volume = await LunReader.DescribeAsync(await LunReader.ViewAsync(domain), reference);
+        var volume = await LunReader.DescribeAsync(await LunReader.ViewAsync(domain, reference), reference);
         return Guid.TryParseExact(volume.Volume, "D", out var uuid) ? volume with { Growth = guests.GrowthOf(uuid) } : volume;
     }
 
