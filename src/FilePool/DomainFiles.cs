@@ -12,6 +12,7 @@ namespace OvirtSpm.FilePool;
 /// dom_md/spm.conf             ours: <see cref="Volumes.Files.PoolSettings"/>
 /// dom_md/spm.d/EPOCH/         ours: where the SPM of that epoch makes and removes things (F1)
 /// dom_md/spm.d/use/           ours: which host uses which volume, see <see cref="VolumeUses"/>
+/// dom_md/spm.d/reserve        ours: see <see cref="SpaceReserve"/>
 /// images/IMAGE/VOLUME         the disk; VOLUME.meta its text; VOLUME.lease its lease
 /// </code></remarks>
 static class DomainFiles
@@ -19,7 +20,8 @@ static class DomainFiles
     public const string
         Folder = "dom_md", Metadata = Folder + "/metadata", Ids = Folder + "/ids", Leases = Folder + "/leases", ExternalLeases = Folder + "/xleases",
         Inbox = Folder + "/inbox", Outbox = Folder + "/outbox", Spm = Folder + "/spm", Settings = Folder + "/" + Volumes.Files.PoolSettings.FileName,
-        Workshops = Folder + "/spm.d", Uses = Workshops + "/use", Images = Volumes.Files.FileCatalogue.Images;
+        Workshops = Folder + "/spm.d", Uses = Workshops + "/use", Reserve = Workshops + "/reserve",
+        Images = Volumes.Files.FileCatalogue.Images;
 
     /// <summary>sanlock's, and how large a pool needs each.</summary>
     public static IReadOnlyList<(string File, long Bytes)> OfLeases(LeaseGeometry geometry) =>

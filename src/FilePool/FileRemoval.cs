@@ -24,6 +24,7 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
         {
             throw Refusal.Conflict($"volume {volume.Name} is not deleted: {string.Join("; ", volume.Problems.Select(problem => problem.Text))}.");
         }
+        await SpaceReserve.AdjustAsync(term.Share);
         await using var hold = await work().HoldAsync([volume]);
         var operation = await term.BeginAsync(wipe ? OperationKind.RemoveWiped : OperationKind.Remove, id, volume.Uuid);
         OperationOutcome? outcome = OperationOutcome.Undone;

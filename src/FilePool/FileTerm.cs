@@ -317,6 +317,7 @@ sealed class FileTerm : ITerm
             throw Refusal.NotLeader("the lease was lost before the pool was taken over");
         }
         await Share.MakeFolderAsync(DomainFiles.Workshops);
+        await SpaceReserve.AdjustAsync(Share);
         await Share.MakeFolderAsync(DomainFiles.Uses);
         await Share.MakeFolderAsync(Workshop);
         await SetAsync(Settings with { Pool = Settings.Pool with { Epoch = Fence.Epoch } });

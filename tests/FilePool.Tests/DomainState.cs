@@ -48,7 +48,8 @@ static class DomainState
                 yield return $"{folder}/{name}";
             }
         }
-        foreach (var entry in Directory.EnumerateFileSystemEntries(Path.Combine(domain, "dom_md/spm.d")).Where(entry => Path.GetFileName(entry) != "use"))
+        foreach (var entry in Directory.EnumerateFileSystemEntries(Path.Combine(domain, "dom_md/spm.d"))
+            .Where(entry => Path.GetFileName(entry) is not ("use" or "reserve")))
         {
             if (Path.GetFileName(entry) != $"{epoch}" || Directory.EnumerateFileSystemEntries(entry).Any())
             {

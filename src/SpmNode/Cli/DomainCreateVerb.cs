@@ -93,7 +93,7 @@ static class DomainCreateVerb
         var type = mount.TypeFor(parsed.GetValue(oneHost));
         var path = await LunAccess.CreateInDirectoryAsync(where, new FileDomainOptions(
             parsed.GetValue(uuid) ?? Guid.NewGuid(), parsed.GetValue(description)!, parsed.GetValue(ioTimeout), IsGiven(parsed, watchdog) ? parsed.GetValue(watchdog) : 0,
-            parsed.GetValue(sectorSize) ?? 512, type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source));
+            parsed.GetValue(sectorSize) ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source));
         await using var made = LunAccess.OpenReader(path);
         return await made.AskAsync(new GetDomainRequest());
     }

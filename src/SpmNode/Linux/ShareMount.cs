@@ -45,7 +45,8 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
             throw Refusal.Unavailable($"{directory}: /etc/fstab names a file system for {missing}, and it is not mounted: the domain would lie on the disk below it. 'mount {missing}', then try again.");
         }
         return mounts.Where(mount => IsBelow(directory, mount.Point)).Select((mount, at) => (mount, at)).OrderBy(one => one.mount.Point.Length).ThenBy(one => one.at).Select(one => one.mount).LastOrDefault()
-            ?? throw Refusal.Unavailable($"{directory}: the kernel names no file system for it.");
+            ?? throw Refusal.Unavailable($"{directory}: the kernel lists no mount that contains it. "
+                + "In a chroot, make the root a mount point first: 'mount --bind ROOT ROOT'.");
     }
 
     /// <summary>A host whose locks nobody else sees could write beside another one.</summary>

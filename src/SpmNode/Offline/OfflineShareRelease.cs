@@ -5,7 +5,6 @@ using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
 using OvirtSpm.Leases;
-using OvirtSpm.Volumes.Files;
 
 namespace OvirtSpm.SpmNode.Offline;
 
@@ -116,11 +115,11 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         var workshop = new OfflineWorkshop(share, fence, What);
         await workshop.OpenAsync();
         // The settings first: without them no node opens the domain.
-        foreach (var (file, name) in ((string, string)[])[(DomainFiles.Settings, PoolSettings.FileName), (DomainFiles.Spm, "spm"), (DomainFiles.Uses, "use")])
+        foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Uses, DomainFiles.Reserve])
         {
             if (await share.LookAsync(file) is not null)
             {
-                await workshop.MoveAsync(file, workshop.At(name));
+                await workshop.MoveAsync(file, workshop.At(Path.GetFileName(file)));
             }
         }
         workshop.Confirm();
