@@ -63,7 +63,10 @@ sealed class BlockStoragePool : ILeadingPool
         work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal);
         creation = new VolumeCreation(
             term, maps, () => membership.Generation, imager, removal, work, GrowthPolicy.Default, choice, clock, membership.Identity.Name);
-        extension = new VolumeExtension(term, maps, () => membership.Generation, imager, WriterOfAsync);
+        extension = new VolumeExtension(term, maps, () => membership.Generation, imager, WriterOfAsync)
+        {
+            GaveToGuest = counters.GaveToGuest,
+        };
         images = new ImageChanges(work, imager, GrowthPolicy.Default);
         export = new ImageExport(work, imager, GrowthPolicy.Default);
         drift = new ImageDrift(work, imager);

@@ -48,6 +48,9 @@ sealed class VolumeExtension(
             request.HostId is null || request.ByPerson || IsCopiedTo(volume) ? SpaceUse.Person : SpaceUse.Guest, Answer(volume, id), reached);
     }
 
+    /// <summary>Told how many bytes a running guest has got, for the forecast of free space.</summary>
+    public Action<long> GaveToGuest { get; init; } = _ => { };
+
     /// <summary>What can be said before anything is taken or written.</summary>
     /// <returns>The volume's slot.</returns>
     public static VolumeSlot Check(VolumeInfo volume, long size, long extent)
@@ -225,6 +228,10 @@ sealed class VolumeExtension(
     {
         var result = await term.Worker.SubmitAsync(
             $"extend {volume.Name}", draft => SpaceRules.Refuse(draft, volume.Name, extents, use) ?? draft.Extend(volume.Name, extents, reached), records);
+        if (use == SpaceUse.Guest && result is PoolResult.Done given)
+        {
+            GaveToGuest(Math.Max(0, extents * given.Group.ExtentSizeBytes - volume.AllocatedBytes));
+        }
         return result switch
         {
             PoolResult.Done done => Reply(volume.Name, done, maximum),

@@ -6,7 +6,7 @@ namespace OvirtSpm.CommonPool;
 /// <summary>What the writer did, counted for status, metrics and the demo's summary.</summary>
 sealed class PoolCounters
 {
-    long commits, requests, foreignWrites, staleWrites;
+    long commits, requests, foreignWrites, staleWrites, guestBytes;
 
     public long Commits => Interlocked.Read(ref commits);
 
@@ -37,7 +37,7 @@ sealed class PoolCounters
     public Action? OnTakeover { get; init; }
 
     /// <summary>The group as it is, after each commit and each scrub.</summary>
-    public Action<VolumeGroup>? OnGroup { get; init; }
+    public Action<VolumeGroup, long>? OnGroup { get; init; }
 
     public void Committed(int requestCount, TimeSpan duration)
     {
@@ -68,7 +68,9 @@ sealed class PoolCounters
         OnExtendRefused?.Invoke(request, why);
     }
 
-    public void Saw(VolumeGroup group) => OnGroup?.Invoke(group);
+    public void Saw(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes));
+
+    public void GaveToGuest(long bytes) => Interlocked.Add(ref guestBytes, bytes);
 
     public void TookOver() => OnTakeover?.Invoke();
 }

@@ -126,7 +126,8 @@ sealed class FileTerm : ITerm
             {
                 await WriteJournalAsync();
                 Space = await Share.SpaceAsync();
-                saw?.Invoke(FileSpaceRules.Of(Space, Settings.Space, FileSpaceRules.Promised(Volumes.All)));
+                var space = FileSpaceRules.Of(Space, Settings.Space, FileSpaceRules.Promised(Volumes.All));
+                saw?.Invoke(space with { IsChanging = Journal.Open.Any() });
                 // R25: an SPM whose lease was taken away by hand finds it out.
                 await Fence.ConfirmAsync();
             }

@@ -84,7 +84,7 @@ static class VolumeGroupParts
             OnUnknown = () => metrics.CommitsUnacknowledged.Add(1),
             OnExtend = metrics.Extended,
             OnExtendRefused = refused.Note,
-            OnGroup = group => space.Saw(SpaceRules.Of(group, domain.Devices)),
+            OnGroup = (group, given) => space.Saw(SpaceRules.Of(group, domain.Devices) with { GuestBytes = given }),
             OnTakeover = () => metrics.Takeovers.Add(1),
         };
     }

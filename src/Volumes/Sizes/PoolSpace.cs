@@ -20,6 +20,12 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>Not allocated either, on devices that this host does not see: it gives nothing of it.</summary>
     public long UnseenBytes { get; init; }
 
+    /// <summary>A counter of what guests have been given. Null where they take space without asking.</summary>
+    public long? GuestBytes { get; init; }
+
+    /// <summary>A volume is being created, merged or removed.</summary>
+    public bool IsChanging { get; init; }
+
     public long AllocatedBytes => SizeBytes - FreeBytes - UnseenBytes;
 
     /// <summary>Kept for running guests: whole extents, never more than the pool.</summary>
