@@ -15,14 +15,22 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
     public async Task RefuseWhenUsedAsync(string what, bool wait, CancellationToken stop, bool mayWait = true)
     {
         var held = await watch.HeldAsync();
+        List<HostHolder> unconfirmed = [];
+        foreach (var holder in held)
+        {
+            if (ground is not ILeaseGround pool || !await new MemberRecordStore(pool).IsConfirmedDeadAsync(holder))
+            {
+                unconfirmed.Add(holder);
+            }
+        }
         if (wait)
         {
-            if (await watch.FindLivingAsync(held, stop) is { } living)
+            if (await watch.FindLivingAsync(unconfirmed, stop) is { } living)
             {
                 throw Refusal.Conflict($"{ground.Path}: {what}: {living.Name} of domain {domain} is in use, or its state is unknown. Stop that node first.");
             }
         }
-        else if (held is [var first, ..])
+        else if (unconfirmed is [var first, ..])
         {
             throw Refusal.Conflict(
                 $"{ground.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait until that command ends. {(mayWait ? "If it crashed, --wait continues once it is proven dead" : "If it crashed, start it again and stop it")}.");

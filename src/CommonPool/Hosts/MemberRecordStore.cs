@@ -39,6 +39,10 @@ sealed class MemberRecordStore(ILeaseGround ground)
         }
     }
 
+    /// <summary>R11: an operator has confirmed that the machine of this very generation is off, so no write of it is on its way.</summary>
+    public async Task<bool> IsConfirmedDeadAsync(HostHolder holder) => holder.IsBelieved && SpmLayout.IsHost(holder.HostId)
+        && await ReadAsync(holder.HostId) is { Newest: { IsClosed: true } closed } && closed.Generation == holder.Lease!.OwnerGeneration;
+
     async Task<RecordCopies<MemberRecord>> ReadAsync(int host)
     {
         var (first, second) = (new byte[ground.Layout.SectorSize], new byte[ground.Layout.SectorSize]);

@@ -13,6 +13,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// <remarks>
 /// The end of each device moves, and what the second metadata area lay on is given away afterwards: a write of a former SPM that is still on its
 /// way to it would land in a volume. So every host id has to be given back in order (R8), a host that is merely proven dead is none (R6).
+/// One that an operator has confirmed dead is (R11).
 /// First as any SPM, so that both copies are current and nothing is open. If the old place were never given away, none of this would be needed.
 /// </remarks>
 static class OfflineResize
