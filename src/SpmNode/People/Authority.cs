@@ -25,6 +25,9 @@ sealed class Authority : IDisposable
     /// <inheritdoc cref="AccessToken.Pin"/>
     public string Pin { get; }
 
+    /// <summary>False for the certificate of an earlier release.</summary>
+    public bool HasKeyUsage => certificate.Extensions.OfType<X509KeyUsageExtension>().Any();
+
     public byte[] Certificate => certificate.RawData;
 
     public string Key => key.ExportPkcs8PrivateKeyPem();
@@ -41,6 +44,8 @@ sealed class Authority : IDisposable
         }
         var request = new CertificateRequest($"CN=ovirt-spm pool {pool}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
+        // RFC 5280, 4.2.1.3: strict clients, such as Python 3.13, reject an authority without it.
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return new Authority(key, request.CreateSelfSigned(begin, new DateTimeOffset(9999, 1, 1, 0, 0, 0, TimeSpan.Zero)));
     }

@@ -103,7 +103,7 @@ sealed class AuthorityKeeper(
                 return;
             }
             var pin = GrantList.PinOf(record)!;
-            if (own?.Pin != pin)
+            if (own?.Pin != pin || !own.Certificate.AsSpan().SequenceEqual(record.Certificate))
             {
                 var found = Read(pin, record.Certificate) ?? await AskAsync(record.Certificate, stop);
                 inVain = found is null ? inVain + 1 : 0;
@@ -112,6 +112,11 @@ sealed class AuthorityKeeper(
                     return;
                 }
                 Use(found);
+            }
+            if (!own!.HasKeyUsage && leading() is not null)
+            {
+                // With the same key and name: tokens stay valid, and so do copies of the former certificate.
+                await MakeAsync(pin, Authority.Create(ground.Superblock.Pool, own.Key));
             }
             if (clock.GetElapsedTime(signedAt) >= SignEvery)
             {

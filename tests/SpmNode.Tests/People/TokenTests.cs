@@ -166,6 +166,15 @@ public sealed class TokenTests
         }
     }
 
+    [Fact]
+    public void An_authority_has_the_key_usage_that_strict_clients_require_and_fits_its_record()
+    {
+        using var authority = Authority.Create(Guid.Empty);
+        using var again = Authority.Create(Guid.Empty, authority.Key);
+        Assert.True(authority.HasKeyUsage);
+        Assert.Equal(authority.Pin, again.Pin);
+        Assert.InRange(authority.Certificate.Length, 1, OvirtSpm.Volumes.SpmVolume.AuthorityRecord.MostBytes);
+    }
     static async Task<string> AskAsync(TestPeople people, string token, params string[] paths)
     {
         using var handler = new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, _, _, _) => true };
