@@ -31,17 +31,7 @@ internal sealed unsafe class AllowedPaths(string list)
         var opened = -1;
         try
         {
-            var how = new OpenHow { Flags = (ulong)(Libc.O_PATH | Libc.O_CLOEXEC), Resolve = Libc.RESOLVE_BENEATH | Libc.RESOLVE_NO_SYMLINKS };
-            opened = (int)Libc.syscall(Libc.SYS_openat2, root, below, &how, (nuint)sizeof(OpenHow));
-            if (opened < 0)
-            {
-                throw Marshal.GetLastPInvokeError() switch
-                {
-                    Errno.ENOENT => Refusal.NotFound($"{file} is not adopted: it is not there."),
-                    Errno.ELOOP or Errno.EXDEV => Refusal.Conflict($"{file} is not adopted: it is a link, or there is one on the way. Give the path that it leads to."),
-                    var errno => Refusal.Unavailable($"{file} is not adopted: {Errno.Text(errno)}."),
-                };
-            }
+            opened = OpenBelow(root, below, file);
             FileStatus status;
             if (Libc.statx(opened, "", Libc.AT_EMPTY_PATH, Libc.STATX_BASIC_STATS, &status) != 0 || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
             {
@@ -61,6 +51,31 @@ internal sealed unsafe class AllowedPaths(string list)
                 _ = Libc.close(opened);
             }
         }
+    }
+
+    /// <summary>Part by part instead of with openat2, which systemd blocks for a service with RestrictSUIDSGID.</summary>
+    /// <returns>A descriptor that the caller closes.</returns>
+    static int OpenBelow(int root, string below, string file)
+    {
+        var at = root;
+        foreach (var part in below.Split('/', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var (next, errno) = (Libc.openat(at, part, Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), Marshal.GetLastPInvokeError());
+            if (at != root)
+            {
+                _ = Libc.close(at);
+            }
+            at = next >= 0 ? next : throw (errno is Errno.ENOENT or Errno.ENOTDIR
+                ? Refusal.NotFound($"{file} is not adopted: it is not there.")
+                : Refusal.Unavailable($"{file} is not adopted: {Errno.Text(errno)}."));
+            FileStatus status;
+            if (Libc.statx(at, "", Libc.AT_EMPTY_PATH, Libc.STATX_TYPE, &status) != 0 || (status.Mode & Libc.S_IFMT) == Libc.S_IFLNK)
+            {
+                _ = Libc.close(at);
+                throw Refusal.Conflict($"{file} is not adopted: it is a link, or there is one on the way. Give the path that it leads to.");
+            }
+        }
+        return at;
     }
 
     /// <summary>A domain may lie below a directory that is allowed: its files are volumes already.</summary>

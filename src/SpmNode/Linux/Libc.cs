@@ -68,9 +68,6 @@ internal static unsafe partial class Libc
     public const int AT_SYMLINK_FOLLOW = 0x400;
     public const uint RENAME_EXCHANGE = 2;
     public const int O_PATH = 0x200000;
-    public const int SYS_openat2 = 437;
-    public const ulong RESOLVE_NO_SYMLINKS = 4;
-    public const ulong RESOLVE_BENEATH = 8;
 
     /// <summary>Asks the server, whatever is remembered of it.</summary>
     public const int AT_STATX_FORCE_SYNC = 0x2000;
@@ -83,6 +80,7 @@ internal static unsafe partial class Libc
     public const int S_IFBLK = 0x6000;
     public const int S_IFREG = 0x8000;
     public const int S_IFDIR = 0x4000;
+    public const int S_IFLNK = 0xA000;
 
     /// <summary>Gives the system what was freed; glibc only.</summary>
     [LibraryImport("libc")]
@@ -103,9 +101,8 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int chmod(string path, int mode);
 
-    /// <summary>Of openat2, which no libc has a function for.</summary>
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial nint syscall(nint number, int directory, string path, OpenHow* how, nuint size);
+    public static partial int openat(int directory, string path, int flags, int mode);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int linkat(int directory, string path, int toDirectory, string name, int flags);

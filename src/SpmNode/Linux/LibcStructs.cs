@@ -16,15 +16,6 @@ internal struct FileLock
     [FieldOffset(24)] public int Pid;
 }
 
-/// <summary><c>struct open_how</c>.</summary>
-[StructLayout(LayoutKind.Sequential)]
-internal struct OpenHow
-{
-    public ulong Flags;
-    public ulong Mode;
-    public ulong Resolve;
-}
-
 /// <summary><c>struct iovec</c>.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal unsafe struct IoVector
