@@ -18,7 +18,8 @@ static class NodeUnit
     {
         if (Run("enable", "--now", Name) is { ExitCode: not 0, Errors: var why })
         {
-            throw Refusal.Unavailable($"the node does not start: {why.Trim()} 'journalctl -u spm-node' says why; the settings are written, so 'systemctl start spm-node' is all that is left.");
+            throw Refusal.Unavailable($"the node does not start: {why.Trim()} 'journalctl -u spm-node' says why. "
+                + "Correct that, in the settings if need be, then run 'systemctl restart spm-node'.");
         }
     }
 

@@ -52,7 +52,8 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         var hosts = await LivingAsync(domain);
         var name = choice.Name ?? Environment.MachineName;
         var machine = MachineId.ReadOrRandom();
-        if (hosts.FirstOrDefault(host => host.Name == name && host.MachineId != machine) is { } namesake)
+        // A cloned machine has the id of its original, and another address.
+        if (hosts.FirstOrDefault(host => host.Name == name && (host.MachineId != machine || !IsHere(host.Url))) is { } namesake)
         {
             throw Refusal.Conflict($"another host of this pool is called '{name}', at {namesake.Url}. Give this one another name: --name.");
         }
@@ -86,10 +87,17 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
 
     static async Task<SetupPlan> OfAsync(SetupChoice choice, string lun, string[] devices, string pool, Guid? domain, Func<Task<System.Net.IPAddress>> address)
     {
+        if (Volumes.SpmVolume.HostRecord.NameProblem(choice.Name ?? Environment.MachineName) is { } problem)
+        {
+            throw Refusal.Invalid($"{problem}. Give another --name.");
+        }
         var (watchdog, words) = choice.Watchdog is { } chosen ? (chosen, chosen) : HostWatchdog.Find();
         var settings = new HostSettings(LunAccess.StableNameOf(lun), choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
         return new SetupPlan(choice, lun, pool, domain, settings, words, await LvmAsync(devices, choice.SectorSize), choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
     }
+
+    static bool IsHere(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there)
+        && System.Net.IPAddress.TryParse(there.Host.Trim('[', ']'), out var address) && OwnAddress.IsOwn(address);
 
     /// <exception cref="Refusal">It is no address of this host.</exception>
     static string Listen(string address)
