@@ -90,7 +90,7 @@ make_package() {
     cp "$root"/docker/alerts.yml "$root"/docker/grafana/dashboards/*.json "$doc/examples/"
     mv "$stage/usr/share/zsh/site-functions" "$stage/usr/share/zsh/vendor-completions"
 
-    cp "$root/packaging/spm-node.service" "$stage/usr/lib/systemd/system/"
+    cp "$root/packaging/spm-node.service" "$root/packaging/spm-local@.service" "$stage/usr/lib/systemd/system/"
     licences "$folder" >"$doc/copyright"
     gzip -9n <"$(compgen -G "$(packages)/microsoft.netcore.app.runtime.$rid/*/THIRD-PARTY-NOTICES.TXT" | tail -n 1)" >"$doc/dotnet-notices.gz"
     printf 'ovirt-spm (%s) unstable; urgency=medium\n\n  * The program as of this version; its history is in the repository.\n\n -- The ovirt-spm authors <ovirt-spm@localhost>  %s\n' \

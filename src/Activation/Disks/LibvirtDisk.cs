@@ -16,7 +16,10 @@ static class LibvirtDisk
                <commandline xmlns="http://libvirt.org/schemas/domain/qemu/1.0">
                  <arg value="-qmp"/><arg value="unix:/var/lib/libvirt/qemu/NAME.spm,server=on,wait=off"/>
                </commandline>
-             Without it a disk grows only when a write waits at its end, and nobody continues a guest that paused. -->
+             With AppArmor, add these rules to /etc/apparmor.d/local/abstractions/libvirt-qemu, or the guest does not start:
+               /var/lib/libvirt/qemu/*.spm{,.nbd} rw,
+               /run/spm/**.sock rw,
+             Without the socket a disk grows only when a write waits at its end, and nobody continues a guest that paused. -->
         """;
 
     /// <param name="disk">Leaf first.</param>

@@ -24,6 +24,11 @@ static class LocalHost
         using var listener = NodeHost.Listen(options.Listen);
         var address = NodeAddress.Of(options.AdvertiseUrl, (IPEndPoint)listener.LocalEndPoint!);
         await using var store = await LocalAccess.OwnAsync(place, address.Url, stop);
+        if (Environment.GetEnvironmentVariable("SPM_SANDBOXED") == "1")
+        {
+            log.Warn("spm-node.service keeps this node from unpacking containers and from linking volumes with --now. "
+                + "Move the settings to /etc/spm/NAME.json, and enable spm-local@NAME.service instead");
+        }
         var meter = new Meter(NodeMetrics.MeterName);
         using var page = new MetricsPage(meter);
         using var metrics = new NodeMetrics(meter);
