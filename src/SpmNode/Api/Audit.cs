@@ -46,7 +46,10 @@ sealed class Audit(Action<string> write, IPoolHistory history, TimeProvider cloc
     /// <summary>Another host does it, and writes the line.</summary>
     public static void Leave(HttpContext context) => context.Features.Set(new Elsewhere());
 
+    /// <remarks>The owner of a closed connection cannot be found: that is a client which gave up waiting.</remarks>
     static bool IsRefused(HttpContext context) => context.Features.Get<Elsewhere>() is null
+        && !(context.RequestAborted.IsCancellationRequested && HttpMethods.IsGet(context.Request.Method)
+            && Access.CallerOf(context) is null)
         && (context.Features.Get<Reason>() is not null || context.Response.StatusCode is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden);
 
     static bool IsChange(HttpContext context) => !HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method)

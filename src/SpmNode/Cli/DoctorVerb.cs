@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Machine;
 using OvirtSpm.SpmNode.Terminal;
 
@@ -18,19 +19,36 @@ static class DoctorVerb
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             var findings = new List<Finding>();
+            await using var node = CommonOptions.NodeAt(parsed, url, Patience);
             try
             {
                 findings.AddRange(await MachineCheck.RunAsync(NodeSettings.Read(parsed, parsed.GetValue(config))));
             }
             catch (Refusal wrong)
             {
-                findings.Add(MachineCheck.Wrong("settings", File.Exists(parsed.GetValue(config) ?? NodeSettings.DefaultFile) ? wrong.Message : "this host has none. 'spm init' makes a pool, 'spm join' adds this host to one"));
+                findings.Add(File.Exists(parsed.GetValue(config) ?? NodeSettings.DefaultFile)
+                    ? MachineCheck.Wrong("settings", wrong.Message)
+                    : parsed.GetValue(config) is null && await AnswersAsync(node)
+                    ? new Finding(true, "settings", "there is no file, so only the running node is checked, not this host")
+                    : MachineCheck.Wrong("settings", "this host has none. 'spm init' makes a pool, 'spm join' adds this host to one"));
             }
-            await using var node = CommonOptions.NodeAt(parsed, url, Patience);
             // The node warns of some of it, too.
             findings.AddRange((await PoolCheck.RunAsync(node)).Where(one => !findings.Exists(known => known.Text == one.Text)).ToList());
             return Output.Report(new CheckReport(findings.TrueForAll(one => one.Ok), findings), parsed.GetValue(json));
         }));
         return command;
+    }
+
+    static async Task<bool> AnswersAsync(NodeClient node)
+    {
+        try
+        {
+            await node.StatusAsync();
+            return true;
+        }
+        catch (Refusal)
+        {
+            return false;
+        }
     }
 }

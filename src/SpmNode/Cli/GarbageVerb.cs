@@ -13,7 +13,10 @@ static class GarbageVerb
     {
         var (lun, url, sectorSize, json, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json(), CommonOptions.Wait());
         var yes = new Option<bool>("--yes") { Description = "remove what is proven to be unused; without it the command only lists" };
-        var command = new Command("gc", "List what crashes left behind, and with --yes remove it.") { lun, url, sectorSize, json, wait, yes };
+        var command = new Command("gc", "List unfinished volumes and unused records, and with --yes remove them.")
+        {
+            lun, url, sectorSize, json, wait, yes,
+        };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             var collect = parsed.GetValue(yes);

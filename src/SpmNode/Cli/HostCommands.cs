@@ -28,12 +28,19 @@ static class HostCommands
                 return 0;
             }
             Output.WriteTable(
-                ["ID", "NAME", "ROLE", "STATE", "GENERATION", "UNCHANGED", "WISH", "TLS", "URL"],
-                hosts.Select(h => new[] { $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", not reached" : ""), $"{h.Generation}", $"{h.SinceSeconds:0.0} s", Wish(h.Preference, h.Maintenance), h.Kind == "node" ? h.Tls ?? "" : "", h.Url ?? "" }));
+                ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL"],
+                hosts.Select(h => new[]
+                {
+                    $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", not reached" : ""),
+                    $"{h.Generation}", $"{h.SinceSeconds:0.0} s", Wish(h.Preference, h.Maintenance),
+                    h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "",
+                }));
             return 0;
         }));
         return list;
     }
+
+    static string Tls(string? mode) => mode == "only" ? "required" : mode ?? "";
 
     static Command HandOver()
     {

@@ -47,6 +47,7 @@ static class NodeCommands
                 ]);
                 return 0;
             }
+            var known = status.Space ?? await ReadSpaceAsync(node);
             Output.WriteTable(["", ""],
             [
                 ["domain", status.Domain],
@@ -55,7 +56,8 @@ static class NodeCommands
                 ["role", Role(status.Role) + (status.Epoch is { } epoch ? $", epoch {epoch}" : "")],
                 ["lease margin", $"{status.LeaseMarginSeconds:0.0} s"],
                 ["SPM", status.LeaderId is { } leader ? $"{status.LeaderName ?? "?"} (host id {leader}) {status.LeaderUrl}{Silence(status)}" : "none at the moment"],
-                .. status.Space is { } space ? SpaceVerb.Rows(space) : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : $"ask the SPM{(status.LeaderName is { } spm ? $": --on {spm}" : "")}"]],
+                .. known is { } space ? SpaceVerb.Rows(space)
+                    : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : "unknown: the storage does not answer"]],
                 ["timeouts", $"T = {status.IoTimeoutSeconds:0} s, W = {status.WatchdogTimeoutSeconds:0} s: failover at most {status.FailoverBoundSeconds:0.#} s"],
                 ["watchdog", status.Watchdog],
                 .. status.DataPath is { } path ? [["guests' disks", path.Describe()]] : Array.Empty<string[]>(),
@@ -67,6 +69,19 @@ static class NodeCommands
             return 0;
         }));
         return command;
+    }
+
+    /// <summary>Only the SPM has the figures in memory. Another node reads the storage, which must not hold the status up.</summary>
+    static async Task<SpaceReply?> ReadSpaceAsync(NodeClient node)
+    {
+        try
+        {
+            return (await node.AskAsync(new GetDomainRequest()).WaitAsync(TimeSpan.FromSeconds(2))).Space;
+        }
+        catch (Exception unread) when (unread is Refusal or TimeoutException)
+        {
+            return null;
+        }
     }
 
     static IEnumerable<string[]> Active(StatusReply status) =>

@@ -23,6 +23,22 @@ static class SnapshotVerbs
     /// <summary>For whoever gives no name.</summary>
     public static string NameOfNow() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
 
+    /// <returns>The volumes that 'snapshot create' left below a disk, the newest first; none where that cannot be read.</returns>
+    public static async Task<IReadOnlyList<string>> NamesAsync(IStoragePool pool, string volume)
+    {
+        try
+        {
+            var below = (await pool.AskAsync(new ListSnapshotsRequest(volume))).Snapshots;
+            // A parent that was created by hand goes by its own name, and is nobody's leftover.
+            return below is [var newest, ..] && (await pool.AskAsync(new GetVolumeRequest(newest.Volume))).Alias?.Contains('@') == true
+                ? [.. below.Select(one => $"{one.Volume} ('{one.Name}')")] : [];
+        }
+        catch (Refusal)
+        {
+            return [];
+        }
+    }
+
     static Command Take()
     {
         var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.ZeroOrMore };

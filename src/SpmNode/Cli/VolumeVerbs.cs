@@ -41,9 +41,15 @@ static partial class VolumeVerbs
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
         {
             var (zero, tell) = (parsed.GetValue(wipe), parsed.GetValue(discard));
+            var snapshots = parsed.GetValue(json) ? [] : await SnapshotVerbs.NamesAsync(pool, parsed.GetValue(reference)!);
             var deleted = await Named(id, () => TerminalProgress.RunAsync(
                 "emptying", parsed.GetValue(json) || parsed.GetValue(lun) is not null || !(zero || tell), progress => pool.AskAsync(new DeleteVolumeRequest(parsed.GetValue(reference)!, id, zero, tell), progress)));
             Say(parsed, deleted, $"deleted {Typed(parsed, deleted.Volume)}, {SizeText.Format(deleted.FreedBytes)} freed");
+            if (snapshots is [_, ..])
+            {
+                await Console.Error.WriteLineAsync(PlainText.Line(
+                    $"spm: its snapshots stay: {string.Join(", ", snapshots)}. Delete them in this order to free their space."));
+            }
             foreach (var device in deleted.NotDiscarded ?? [])
             {
                 await Console.Error.WriteLineAsync($"spm: {device} does not support discard: the space is free in the pool, but the storage still keeps it allocated");
@@ -175,7 +181,8 @@ static partial class VolumeVerbs
                 Print([made, .. more], asJson);
                 return;
             }
-            PrintOne(made, asJson);
+            Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
+                + $"{made.Format}, {SizeText.Format(made.VirtualSizeBytes)}, {SizeText.Format(made.AllocatedBytes)} allocated"));
             WarnOfNamesakes(made);
         }, count, size, format, alias, uuid, noZero, whole, parent, now, from, adopt, request);
     }

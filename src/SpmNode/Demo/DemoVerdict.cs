@@ -74,7 +74,7 @@ sealed class DemoVerdict(
         if (await SanlockCheck.RunAsync(new Sanlock(children), places, leader, members, stop) is not { } facts)
         {
             // No distribution needs it for anything else: whoever has only the program misses nothing that the pool needs.
-            skipped.Add(new("sanlock", "it is not installed; './spm demo' in a clone fetches it, or set SPM_SANLOCK to the program", false));
+            skipped.Add(new("sanlock", "it is not installed; install the package sanlock, or set SPM_SANLOCK to the program", false));
             view.Say("skipped  sanlock: it is not installed");
             return;
         }

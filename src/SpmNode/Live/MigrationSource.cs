@@ -74,7 +74,8 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         }
     }
 
-    Refusal Unwatched => Refusal.Conflict($"host '{host.Membership.Identity.Name}' watches no guest that has these disks. Run 'spm guest watch' there.");
+    Refusal Unwatched => Refusal.Conflict($"host '{host.Membership.Identity.Name}' watches no guest that has these disks. "
+        + "If the guest runs, run 'spm guest watch' there. If it has exited, stop the new QEMU and deactivate the disks on both hosts.");
 
     /// <summary>The other QEMU knows of the end a moment earlier.</summary>
     async Task<string> StatusAsync(LiveGuest guest)

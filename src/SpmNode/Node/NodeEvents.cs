@@ -58,6 +58,9 @@ sealed class NodeEvents(ILeaseGround ground, HistoryQueue? queue, TimeProvider c
         }
     }
 
-    public static PoolEvent Of(TaskReply ended) =>
-        PoolEvent.Of(EventKind.TaskEnded, $"{ended.Kind} of '{ended.Volume}' {ended.State}{(ended.Error is { } why ? $": {why}" : "")}") with { Volume = ended.Volume };
+    public static PoolEvent Of(TaskReply ended)
+    {
+        var (name, why) = (ended.Result?.Alias ?? ended.Deleted?.Alias ?? ended.Volume, ended.Error is null ? "" : $": {ended.Error}");
+        return PoolEvent.Of(EventKind.TaskEnded, $"{ended.Kind} of '{name}' {ended.State}{why}") with { Volume = ended.Volume };
+    }
 }
