@@ -1,5 +1,7 @@
+using System.Text.Json.Nodes;
 using OvirtSpm.SpmNode.Tests.Metrics;
 using OvirtSpm.SpmNode.Tests.Surface;
+using OvirtSpm.Tests;
 
 namespace OvirtSpm.SpmNode.Tests.Released;
 
@@ -19,6 +21,18 @@ public sealed class ReleasedApiTests
         var now = (await NodePage.LinesAsync()).Select(line => line.Split(' ')).ToDictionary(words => words[0]);
         ReleasedLines.AssertKept("The metrics", ReleasedLines.Of("metrics.txt").Where(line => line.Split(' ') is var words
             && !(now.TryGetValue(words[0], out var same) && same[1] == words[1] && !words.Skip(2).Except(same.Skip(2)).Any())));
+    }
+
+    [Fact]
+    public void Every_JSON_field_of_a_release_is_there_with_its_type()
+    {
+        var document = JsonNode.Parse(File.ReadAllText(Path.Combine(Clone.Root, "src", "SpmNode", "Api", "openapi.json")))!;
+        bool IsKept(string schema, string name, string type) =>
+            document["components"]!["schemas"]![schema]?["properties"]?[name] is { } field
+            && (type == "-" || $"{field["$ref"]}".EndsWith($"/{type}", StringComparison.Ordinal)
+                || field["type"]?.ToJsonString().Contains($"\"{type}\"", StringComparison.Ordinal) == true);
+        ReleasedLines.AssertKept("The JSON fields", ReleasedLines.Of("099f00d/fields.txt")
+            .Where(line => line.Split(' ') is not [var schema, var name, var type] || !IsKept(schema, name, type)));
     }
 
     /// A query for a quantile adds the buckets of old and new nodes up.

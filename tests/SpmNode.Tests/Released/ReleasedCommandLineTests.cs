@@ -27,6 +27,13 @@ public sealed class ReleasedCommandLineTests
     public void Every_command_option_and_argument_of_a_release_is_there_and_takes_what_it_took() =>
         ReleasedLines.AssertKept("The command line", ReleasedLines.Of("cli.txt").Select(Line.Parse).Select(line => Broken(line) is { } why ? $"{line}: {why}" : null).OfType<string>());
 
+    /// <remarks>That list has <c>volume create | --format</c> and <c>host prefer | arg 1</c>.</remarks>
+    [Fact]
+    public void Every_command_option_and_argument_of_099f00d_is_there() => ReleasedLines.AssertKept(
+        "The command line", ReleasedLines.Of("099f00d/cli.txt").Where(text => Line.Parse(text) is var line && !(Find(line.Verb) is { } verb
+            && (line.IsArgument ? int.TryParse(line.Value, out var number) && number <= verb.Command.Arguments.Count
+                : line.What == "" || verb.Command.Options.Any(option => Names(option).Contains(line.What))))));
+
     /// A command that was complete then must be complete now.
     [Fact]
     public void Nothing_is_required_that_a_release_did_not_have() => ReleasedLines.AssertKept(
