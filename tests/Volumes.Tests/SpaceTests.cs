@@ -103,6 +103,19 @@ public sealed class SpaceTests
     }
 
     [Fact]
+    public void What_an_operator_allocates_is_no_rate()
+    {
+        double RateAfter(PoolSpace before, PoolSpace after) =>
+            SpaceWatch.Start.Step(before, TimeSpan.FromSeconds(1)).Step(after, TimeSpan.FromSeconds(2)).BytesPerSecond;
+        var (empty, half) = (Space(100 * GiB), Space(50 * GiB));
+
+        Assert.Equal(0, RateAfter(empty with { GuestBytes = GiB }, half with { GuestBytes = GiB }));
+        Assert.Equal(0, RateAfter(empty, half with { PromisedBytes = empty.PromisedBytes + GiB }));
+        Assert.Equal(0, RateAfter(empty with { IsChanging = true }, half));
+        Assert.InRange(RateAfter(empty with { GuestBytes = 0 }, half with { GuestBytes = 300 << 20 }), 0.99 * (1 << 20), 1 << 20);
+    }
+
+    [Fact]
     public void Whatever_is_measured_the_rate_is_a_number_and_freed_space_is_no_negative_rate() =>
         Forall.Of(
             from free in Gen.Choose(0, 800).ArrayOf()

@@ -29,13 +29,35 @@ public class VolumeReferenceTests
     }
 
     [Fact]
+    public void An_exact_alias_wins_over_the_beginning_of_a_uuid() => Assert.Equal("12345678", Found("aaaaa"));
+
+    [Theory]
+    [InlineData("", """{"DiskAlias":"new"}""")]
+    [InlineData("""{"DiskAlias":"old","DiskDescription":"für Ute"}""", """{"DiskAlias":"new","DiskDescription":"für Ute"}""")]
+    [InlineData("free text", """{"DiskAlias":"new","DiskDescription":"free text"}""")]
+    [InlineData("""{"DiskAlias":"old","DiskDescr""", """{"DiskAlias":"new"}""")]
+    public void A_new_alias_keeps_the_rest_of_the_description(string before, string after) =>
+        Assert.Equal(after, DiskAlias.Rename(before, "new"));
+
+    [Fact]
+    public void The_view_of_one_volume_has_its_disk_its_template_and_its_children_and_no_other_disk()
+    {
+        static Guid Id(int number) => new(number, 0, 0, new byte[8]);
+        static VolumeFacts Facts(int number, int image, int parent) =>
+            new($"{Id(number)}", VolumeTags.Finished(Id(image), Id(parent), number).ToTags(), 0);
+        VolumeFacts[] all = [Facts(1, 100, 0), Facts(2, 101, 1), Facts(3, 101, 2), Facts(4, 102, 1), Facts(5, 103, 0)];
+
+        Assert.Equal(all[..3], VolumeCatalogue.Around($"{Id(3)}", all));
+        Assert.Equal([all[0], all[1], all[3]], VolumeCatalogue.Around($"{Id(1)}", all));
+    }
+
+    [Fact]
     public void A_whole_uuid_means_that_volume_even_if_another_bears_it_as_its_alias() =>
         Assert.Equal("12345678", Found("12345678-bbbb-4ccc-8ddd-eeeeeeeeeeee"));
 
     [Theory]
     [InlineData("data", 2)]
     [InlineData("aaaa", 2)]
-    [InlineData("aaaaa", 2)]
     public void What_fits_several_is_answered_with_the_list_and_never_guessed(string reference, int count)
     {
         var ambiguous = Assert.IsType<VolumeResolution.Ambiguous>(VolumeReference.Resolve(reference, All));

@@ -38,8 +38,9 @@ public sealed class LiveBackupTests
         await pool.RefusedAsync($"volume restore {to}/c1 {to}/c3", "since checkpoint 'c2'");
         await File.AppendAllTextAsync(second[0].File, "x");
         await pool.RefusedAsync($"volume restore {to}/c1 {to}/c2", "checksum differs");
-        await pool.RefusedAsync(new GuestWork.Backup("c3"), "has a checkpoint 'c3' already");
-
+        await pool.RefusedAsync($"volume import {third[0].File} --format qcow2", "it is an increment");
+        await pool.BackUpAsync(new GuestWork.Backup("c3"));
+        await pool.RefusedAsync(new GuestWork.Backup("c9", Since: "c8"), "The disk has 'c1', 'c2', 'c3'.");
         await guest.KillAsync();
         await guest.StartAsync(pool.Host);
         await pool.RefusedAsync(new GuestWork.Backup("c4", Since: "c2"), "is gone");

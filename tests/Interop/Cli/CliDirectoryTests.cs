@@ -1,0 +1,81 @@
+using System.Text.Json;
+using OvirtSpm.Interop.Qemu;
+
+namespace OvirtSpm.Interop.Cli;
+
+/// Commands on a domain in a directory, without a node.
+[Trait("suite", "formats")]
+public sealed class CliDirectoryTests : IDisposable
+{
+    const string Disk = "db01aaaa-1111-4111-8111-111111111111";
+    readonly CliScratch files = new();
+
+    string Share => files.PathOf("share");
+
+    [Fact]
+    public async Task A_snapshot_has_the_size_that_QEMU_gave_the_disk_and_is_read_only_until_it_is_merged()
+    {
+        var file = await CreateAsync();
+        await QemuTool.RunAsync(QemuTool.Need("qemu-io", "qemu-utils"), "-c", "truncate 16M", "-c", "write -P 77 12M 64k", file);
+
+        var top = (await SpmAsync("snapshot", "create", "db", "--name", "s")).GetProperty("disk");
+
+        Assert.Equal(16 << 20, top.GetProperty("virtualSizeBytes").GetInt64());
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.GroupRead, File.GetUnixFileMode(file));
+        await SpmAsync("volume", "export", "db", files.PathOf("out"), "--format", "raw");
+        Assert.Equal(77, (await File.ReadAllBytesAsync(files.PathOf("out"), TestContext.Current.CancellationToken))[12 << 20]);
+        await SpmAsync("volume", "rename", "db", "shop");
+        await SpmAsync("snapshot", "delete", "shop", "shop@s");
+        Assert.True(File.GetUnixFileMode(file).HasFlag(UnixFileMode.UserWrite | UnixFileMode.GroupWrite));
+    }
+
+    [Fact]
+    public async Task A_short_prefix_deletes_for_a_script_unless_the_domain_refuses_it_and_an_option_is_no_name()
+    {
+        await CreateAsync();
+        (await RunAsync("snapshot", "create", "db", "--nmae")).Misused("has no option '--nmae'", "Did you mean '--name'?");
+        await SpmAsync("domain", "set", "--short-prefixes", "refuse");
+        (await RunAsync("volume", "delete", "db01")).Misused("no volume has the alias 'db01'", Disk);
+        await SpmAsync("domain", "set", "--short-prefixes", "allow");
+        Assert.Equal(Disk, (await SpmAsync("volume", "delete", "db01")).GetProperty("volume").GetString());
+    }
+
+    [Fact]
+    public async Task A_domain_is_created_on_sectors_of_4096_bytes_and_a_volume_is_deleted_when_it_is_full()
+    {
+        CliLun.SkipWithoutLoop();
+        using var disk = CliLun.LoopOf(96 * CliLun.Mib, sectorSize: 4096);
+        await QemuTool.RunAsync(QemuTool.Need("mkfs.ext4", "e2fsprogs"), "-q", disk.Path);
+        await QemuTool.RunAsync("mount", disk.Path, Directory.CreateDirectory(Share).FullName);
+        try
+        {
+            await CreateAsync();
+            await QemuTool.RunAsync(
+                "sh", "-c", """for b in 1M 4k; do dd if=/dev/zero of="$0/$b" bs=$b; sync -f "$0"; done; ! mkdir "$0/x" """, Share);
+
+            await SpmAsync("volume", "delete", "db");
+
+            Assert.Empty((await SpmAsync("volume", "list")).EnumerateArray());
+        }
+        finally
+        {
+            await QemuTool.RunAsync("umount", Share);
+        }
+    }
+
+    public void Dispose() => files.Dispose();
+
+    /// <returns>The file of the volume 'db'.</returns>
+    async Task<string> CreateAsync()
+    {
+        QemuTool.Need("qemu-img", "qemu-utils");
+        Directory.CreateDirectory(Share);
+        await SpmAsync("domain", "create", "--kind", "file", "--one-host", "--io-timeout", "1");
+        await SpmAsync("volume", "create", "db", "--size", "8M", "--uuid", Disk);
+        return Directory.GetFiles(Share, Disk, SearchOption.AllDirectories).Single();
+    }
+
+    Task<CliResult> RunAsync(params string[] words) => CliSpm.RunAsync([.. words, "--domain", Share]);
+
+    async Task<JsonElement> SpmAsync(params string[] words) => (await RunAsync([.. words, "--json"])).Succeeded().Json;
+}
