@@ -23,6 +23,9 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     /// <summary>Volumes active only because one above them is.</summary>
     readonly HashSet<Guid> below = [];
 
+    /// <summary>Parents that were active without a disk above them when this node started: it may have died between two layers.</summary>
+    readonly HashSet<Guid> orphans = [];
+
     /// <summary>Names of the guests that have a volume as their disk, as far as this node watches them.</summary>
     public Func<Guid, IReadOnlyList<string>> GuestsWith { get; init; } = _ => [];
 
@@ -42,6 +45,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                     throw Refusal.Conflict($"volume {layer.Name} cannot be used: {fault}.");
                 }
             }
+            orphans.Remove(chain[0].Uuid);
+            await AdoptOrphansAsync(chain);
             var added = new List<Guid>();
             try
             {
@@ -108,10 +113,14 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 throw Refusal.Conflict(Open(volume, view.Find(volume)?.Alias, programs));
             }
             await activator.DeactivateAsync(volume, slot, force);
-            if (chains.FirstOrDefault(chain => chain[0].Uuid == volume) is { } own)
+            orphans.Remove(volume);
+            if (view.Find(volume) is { } disk && ImageChain.Of(disk, view.Find) is ImageChain.Whole { Volumes: var own })
             {
+                await AdoptOrphansAsync(own);
+                // Of a disk that was not active, only what is idle: a guest may have gone on in its parent after a merge.
+                var open = chains.Exists(chain => chain[0].Uuid == volume) ? [] : await InUseAsync(own);
                 var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
-                await ReleaseAsync([.. own.Skip(1).Select(layer => layer.Uuid).Where(layer => !needed.Contains(layer) && below.Contains(layer))], force);
+                await ReleaseAsync([.. own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open)], force);
             }
         }
         finally
@@ -204,15 +213,38 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         await changing.WaitAsync();
         try
         {
-            foreach (var layer in ActiveChains(await LunReader.ViewAsync(domain)).SelectMany(chain => chain.Skip(1)))
+            var view = await LunReader.ViewAsync(domain);
+            foreach (var layer in ActiveChains(view).SelectMany(chain => chain.Skip(1)))
             {
                 below.Add(layer.Uuid);
             }
+            orphans.UnionWith(activator.Active.Where(active => active.ReadOnly).Select(active => active.Volume)
+                .Intersect(view.Volumes.Select(volume => volume.Parent)).Except(below));
         }
         finally
         {
             changing.Release();
         }
+    }
+
+    /// <summary>Repeating the interrupted command completes it. A parent that a program has open was activated for that one.</summary>
+    async Task AdoptOrphansAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        var found = chain.Skip(1).Where(layer => orphans.Remove(layer.Uuid) && activator.Find(layer.Uuid) is not null).ToList();
+        below.UnionWith(found.Select(layer => layer.Uuid).Except(await InUseAsync(found)));
+    }
+
+    async Task<List<Guid>> InUseAsync(IEnumerable<VolumeInfo> layers)
+    {
+        List<Guid> used = [];
+        foreach (var there in layers.Select(layer => activator.Find(layer.Uuid)).OfType<ActiveVolume>())
+        {
+            if (!there.ReadOnly || await there.Served.UsersAsync(TimeSpan.Zero) is not [])
+            {
+                used.Add(there.Volume);
+            }
+        }
+        return used;
     }
 
     List<IReadOnlyList<VolumeInfo>> ActiveChains(DomainView view) =>

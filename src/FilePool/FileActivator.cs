@@ -19,6 +19,9 @@ sealed record ActiveFile(FileVolume File, VolumeUser Entry)
 
     /// <summary>Only because a volume above it is.</summary>
     public bool IsBelow { get; init; }
+
+    /// <summary>Found active when this node started, which may have died between two layers of a disk.</summary>
+    public bool IsRestored { get; init; }
 }
 
 /// <summary>Makes disks usable on this host: each volume of a chain gets an entry in <see cref="VolumeUses"/>, and the guest opens the files itself.</summary>
@@ -59,6 +62,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             {
                 throw Refusal.Conflict($"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
             }
+            AdoptOrphans(before, volume.Uuid);
             return await ActivateAsync(ChainOf(before, volume.Name), use);
         }
         finally
@@ -104,9 +108,9 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             // R12: read again, since the storage may have kept us waiting past the deadline.
             RefuseWithoutHostId();
             active = active.AddRange(added.Select(there => KeyValuePair.Create(there.Volume, there)));
-            if (Find(chain[0].Uuid) is { IsBelow: true } asked)
+            if (Find(chain[0].Uuid) is { } asked)
             {
-                active = active.SetItem(asked.Volume, asked with { IsBelow = false });
+                active = active.SetItem(asked.Volume, asked with { IsBelow = false, IsRestored = false });
             }
             return [.. settled.Select(layer => Find(layer.Uuid)! with { File = layer })];
         }
@@ -123,11 +127,13 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         await changing.WaitAsync();
         try
         {
-            if (Find(volume) is not { } there)
+            var there = Find(volume);
+            if (there is null && !active.Values.Any(other => other is { IsRestored: true, ReadOnly: true }))
             {
                 return;
             }
             var files = await domain.Storage.VolumesAsync();
+            AdoptOrphans(files, volume);
             var chains = active.Values.Where(other => !other.IsBelow && other.Volume != volume && files.Find(other.Volume) is not null)
                 .Select(other => (Top: other, Layers: ChainOrSelf(files, other.Volume))).ToList();
             if (chains.FirstOrDefault(chain => chain.Layers.Contains(volume)) is { Top: { } user })
@@ -140,14 +146,17 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user.Volume}, which is active here; deactivate that one first.");
             }
-            if (!force && !there.ReadOnly && domain.Storage.IsOpen(there.File) && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))
+            if (!force && there is { ReadOnly: false } && domain.Storage.IsOpen(there.File)
+                && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))
             {
                 throw Refusal.Conflict(
                     $"volume {volume}{(there.File.Info.Alias is { } alias ? $" ('{alias}')" : "")} is in use by {users()}. End that first. With --force it counts as deactivated, and the program keeps the file open and locked.");
             }
             var needed = chains.SelectMany(chain => chain.Layers).ToHashSet();
             var below = ChainOrSelf(files, volume).Where(layer => layer != volume && !needed.Contains(layer)).Select(Find).OfType<ActiveFile>().Where(layer => layer.IsBelow);
-            await RemoveAsync([there, .. below]);
+            // Of a disk that was not active, only what is idle: a guest may have gone on in its parent after a merge.
+            await RemoveAsync(
+                there is null ? [.. below.Where(layer => layer.ReadOnly && !domain.Storage.IsOpen(layer.File))] : [there, .. below]);
         }
         finally
         {
@@ -174,7 +183,10 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 var files = await domain.Storage.VolumesAsync();
                 var known = found.Select(user => (User: user, File: files.File(user.Volume))).Where(one => one.File is not null && uses.TryHold(one.User.Volume)).ToList();
                 var under = known.SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
-                active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User) { IsBelow = under.Contains(one.User.Volume) })));
+                active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User)
+                {
+                    IsBelow = under.Contains(one.User.Volume), IsRestored = true,
+                })));
             }
             if (!membership.IsValid)
             {
@@ -208,6 +220,18 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             if (await domain.Share.LookAsync(there.File.Path) is { } now && Find(there.Volume) is { } still)
             {
                 ImmutableInterlocked.TryUpdate(ref active, still.Volume, still with { File = still.File with { Info = still.File.Info with { AllocatedBytes = now.AllocatedBytes } } }, still);
+            }
+        }
+    }
+
+    /// <summary>Repeating the interrupted command completes it. A parent that a program has open was activated for that one.</summary>
+    void AdoptOrphans(FileTable files, Guid disk)
+    {
+        foreach (var layer in ChainOrSelf(files, disk).Skip(1).Select(Find))
+        {
+            if (layer is { IsRestored: true, ReadOnly: true, IsBelow: false } && !domain.Storage.IsOpen(layer.File))
+            {
+                active = active.SetItem(layer.Volume, layer with { IsBelow = true });
             }
         }
     }
