@@ -43,17 +43,20 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 300 || 30 }}
     container:
-      image: debian:12
+      image: debian:${{ matrix.debian }}
       options: --privileged --init --volume /dev:/dev
     strategy:
       fail-fast: false
       matrix:
         suite: ${{ fromJSON(needs.default.outputs.suites) }}
+        debian: [12]
+        # QEMU 10
+        include: [{ suite: guests, debian: 13 }]
     env:
       SUITE: ${{ matrix.suite }}
       SOAK: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git libicu72
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git libicu${{ matrix.debian == 13 && 76 || 72 }}
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false

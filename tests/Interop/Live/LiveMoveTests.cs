@@ -51,6 +51,25 @@ public sealed class LiveMoveTests
         await pool.VerifyAsync();
     }
 
+    /// QEMU 10 leaves the images of such a guest inactive unless it is told otherwise: <c>tests/debian13.sh</c>.
+    [Fact]
+    public async Task A_guest_that_arrives_paused_has_its_file_locked_and_its_checkpoints()
+    {
+        await using var pool = await LivePool.StartAsync("file", 2, "db");
+        await pool.Guest.StartAsync(pool.Host);
+        await pool.BackUpAsync(new GuestWork.Backup("c1"));
+        await pool.Guest.AskAsync("stop");
+
+        var prepared = await pool.Nodes[0].Client.PrepareMigrationAsync("db");
+        var qmp = await pool.Guest.BootAsync([prepared], "-incoming", "defer");
+        await pool.SpmAsync($"guest migrate --qmp {qmp} --via {LivePool.FreeAddress()}");
+
+        Assert.Equal("paused", (await pool.Guest.AskAsync("query-status")).GetProperty("status").GetString());
+        var other = await pool.Cluster.Children.RunAsync("qemu-img", ["info", prepared.Socket], Hang.Limit, default);
+        Assert.Contains("lock", other.Errors, StringComparison.Ordinal);
+        await pool.SpmAsync($"volume backup db --to {pool.Cluster.Run.At("backups")} --since c1");
+    }
+
     [Fact]
     public async Task A_disk_moves_from_a_LUN_to_files_and_back_and_is_in_one_of_them_whenever_QEMU_dies()
     {
