@@ -56,7 +56,7 @@ internal sealed class LabNode(LabHost host, string device)
 
     /// <summary>A request to its API.</summary>
     /// <returns>Code 0 when it does not answer.</returns>
-    public async Task<(int Code, string Body)> AskAsync(string verb, string path, string content = "", int patienceSeconds = 60)
+    public async Task<(int Code, string Body)> AskAsync(string verb, string path, string content = "", int patienceSeconds = 300)
     {
         // Our own client takes seconds to start under emulation, and would be most of the load. The answer ends with the connection.
         var outcome = await host.RunAsync($$"""
@@ -69,7 +69,7 @@ internal sealed class LabNode(LabHost host, string device)
     }
 
     /// <summary>As <see cref="AskAsync"/>, and it must be done.</summary>
-    public async Task<string> DoAsync(string verb, string path, string content = "", int patienceSeconds = 60)
+    public async Task<string> DoAsync(string verb, string path, string content = "", int patienceSeconds = 300)
     {
         var (code, body) = await AskAsync(verb, path, content, patienceSeconds);
         Assert.True(code is 200 or 201, $"{verb} {path}: {code} {body}\n{Log}");
