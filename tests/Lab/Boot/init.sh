@@ -39,4 +39,11 @@ $b mkdir -p /new/run/lock /new/etc/lvm
 $b ln -s /proc/self/fd /new/dev/fd
 # No udev runs here, and what this machine lets its own lvm2 see does not count.
 echo 'devices { use_devicesfile=0 } activation { udev_sync=0 udev_rules=0 verify_udev_operations=0 }' > /new/etc/lvm/lvmlocal.conf
+# The kernel probes disks in parallel, so that the second one may become sda. Bound one by one, they are named in their order.
+set -- /new/sys/bus/scsi/drivers/sd/*:*
+if [ $# -gt 1 ]; then
+    for step in unbind bind; do
+        for disk; do echo "${disk##*/}" > /new/sys/bus/scsi/drivers/sd/$step; done
+    done
+fi
 exec $b switch_root /new /bin/sh /run/agent.sh "$share"
