@@ -17,7 +17,7 @@ sealed class WriteProtection(IShare share, Membership membership)
     public async Task SetAsync(IEnumerable<FileVolume> files)
     {
         var protectedFiles = files.ToList();
-        if (protectedFiles is [] || (await KnownHost.AllAsync(membership)).Any(RunsAnotherBuild))
+        if (protectedFiles is [] || await HasAnotherBuildAsync())
         {
             return;
         }
@@ -27,6 +27,17 @@ sealed class WriteProtection(IShare share, Membership membership)
         }
     }
 
-    bool RunsAnotherBuild(KnownHost host) =>
-        host is { State: not (HostState.Free or HostState.Dead), Record: { } record } && record.Build != membership.Identity.Build;
+    /// <remarks>From the storage: the table of hosts is empty until this host's first renewal.</remarks>
+    async Task<bool> HasAnotherBuildAsync()
+    {
+        foreach (var holder in await HostWatch.HeldAsync(membership.Ground))
+        {
+            if (holder.HostId != membership.Identity.HostId && membership.Keeper?.Hosts.Find(holder.HostId)?.State != HostState.Dead
+                && await membership.ReadRecordAsync(holder.HostId) is { } record && record.Build != membership.Identity.Build)
+            {
+                return true;
+            }
+        }
+        return false;
+    }
 }

@@ -281,7 +281,7 @@ static class LunAccess
         var machine = MachineId.ReadOrRandom();
         return new OfflinePorts(
             ThisHost.BootClock, ThisHost.BootClock, ThisHost.Choice,
-            id => new HostIdentity(id, OfflineHostIds.Name(id), "offline", machine, BootId.Read(), "", ThisHost.Build),
+            id => new HostIdentity(id, OfflineHostIds.Name(id), "offline", machine, BootId.Read(), "", ThisHost.Revision),
             domain => new QemuImager(domain, new UnixVolumeServer(), Scratch.Value, ThisHost.BootClock),
             note => Console.Error.WriteLine($"spm: {note}"))
         {

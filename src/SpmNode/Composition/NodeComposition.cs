@@ -26,7 +26,8 @@ static class NodeComposition
         NodeOptions options, ILeaseGround ground, Func<NodeParts, KindParts> kind, NodeAddress address, NodeMetrics metrics, ILogger log, out INodeService verbs, out IDisposable? guard,
         MetricsPage page)
     {
-        var identity = new HostIdentity(options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Build);
+        var identity = new HostIdentity(
+            options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
         var health = new HostHealth(ground.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
         var (watchdogKind, watchdog) = Watchdog(options, ground, log);
         var enforcer = new DeadlineEnforcer(watchdogKind, watchdog, options.KillTimer ? new KillTimer() : null, ground.Timing.Expiry, health);

@@ -34,5 +34,11 @@ static class ThisHost
     }
 
     /// <summary>The version of this program.</summary>
-    public static string Build => typeof(ThisHost).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0";
+    public static string Build => Revision.Split('+')[0];
+
+    /// <summary>The version with its commit, as other hosts are told: releases differ in nothing else.</summary>
+    public static string Revision => string.Concat(InformationalVersion.Take(Volumes.SpmVolume.HostRecord.MostBuildBytes));
+
+    static string InformationalVersion =>
+        typeof(ThisHost).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
 }
