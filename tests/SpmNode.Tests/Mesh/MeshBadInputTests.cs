@@ -51,9 +51,10 @@ public sealed class MeshBadInputTests : IAsyncDisposable
         await using var foreign = new ForeignSystem(asker.Key);
         foreign.Send(host.Peer!, new Dictionary<string, object> { ["a"] = new Version(1, 2) });
         foreign.Send(host.Peer!, new Dictionary<string, object> { ["b"] = new Version(1, 2) });
-        await AsyncWait.UntilAsync(() => host.Log.Count > 0);
+        static bool IsRefusal(string line) => line.Contains("Deserialization failed", StringComparison.Ordinal);
+        await AsyncWait.UntilAsync(() => host.Log.Any(IsRefusal));
         await StillAnswersAsync();
-        Assert.Single(host.Log);
+        Assert.Single(host.Log, IsRefusal);
     }
 
     [Fact]
