@@ -14,7 +14,7 @@ compile_ahead() {
   <Compiler Include="\$(NuGetPackageRoot)microsoft.netcore.app.crossgen2.linux-$processor/\$(BundledNETCoreAppPackageVersion)/tools/crossgen2" />
 </ItemGroup></Project>
 END
-    "$dotnet" restore "$project" --disable-build-servers -p:RestorePackagesWithLockFile=false || return
+    "$dotnet" restore "$project" --disable-build-servers -p:RestorePackagesWithLockFile=false -p:NuGetAudit=false || return
     compiler=$("$dotnet" msbuild "$project" -getItem:Compiler | sed -nE 's/.*"FullPath": "(.*)",/\1/p')
     for framework in NETCore AspNetCore; do
         references+=(-r "$(printf '%s\n' "$DOTNET_ROOT/shared/Microsoft.$framework.App"/10.* | sort -V | tail -n 1)/*.dll")

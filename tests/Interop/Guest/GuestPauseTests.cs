@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using OvirtSpm.Interop.Nodes;
 using OvirtSpm.Interop.Qemu;
 using OvirtSpm.Monitor.Guests;
 
@@ -72,10 +73,12 @@ public sealed class GuestPauseTests : IDisposable
         await using var qemu = await StartGuestAsync(disk);
         await using var run = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 4 * MiB);
         await disk.FirstHeld.WaitAsync(Hang.Limit);
+        // QEMU 10 sends the event STOP only after the held write has completed. The trace shows the change of state at once.
+        await qemu.ExecuteAsync("human-monitor-command", $$"""{"command-line": "logfile {{folder["trace"]}}"}""");
+        await qemu.ExecuteAsync("trace-event-set-state", """{"name": "runstate_set", "enable": true}""");
         var stopping = qemu.ExecuteAsync("stop");
-        while ((await qemu.Control.Events.ReadAsync()).Name != "STOP")
-        {
-        }
+        await NodeCluster.WaitAsync("QEMU is stopping", async () => File.Exists(folder["trace"])
+            && (await File.ReadAllTextAsync(folder["trace"])).Contains("(paused)", StringComparison.Ordinal));
         disk.HoldsWrites = false;
         await stopping;
         await run.UntilAsync(state => state is { RunStatus: "paused", Disks: [{ PausedForSpace: true }] }, "stopped by its owner and out of space");

@@ -143,7 +143,11 @@ public sealed class LiveMoveCrashTests
         await MigrationIsAsync(guest, "completed", livesAgo: 1);
         pool.Host.Freeze();
         target.Thaw();
-        await NodeCluster.WaitAsync("the new QEMU writes", async () => (await target.Client.StatusAsync()).Active is [{ HeldWrites: > 0 }]);
+        // QEMU 10 leaves the images of a paused guest inactive, so it writes nothing and still answers.
+        await ((await guest.AskAsync("query-version", livesAgo: 1)).GetProperty("qemu").GetProperty("major").GetInt32() >= 10
+            ? MigrationIsAsync(guest, "completed", livesAgo: 0)
+            : NodeCluster.WaitAsync("the new QEMU writes", async () =>
+                (await target.Client.StatusAsync()).Active is [{ HeldWrites: > 0 }]));
         // Time to do the wrong thing: to ask for the disks.
         await Task.Delay(500);
         guest.Process.Kill();
