@@ -36,7 +36,8 @@ sealed class NodeCluster : IAsyncDisposable
 
     /// <param name="killTimer">False: the kernel does not kill an SPM at its deadline, so that a test sees it wake.</param>
     /// <param name="device">The LUN is a block device, so that the kernel can hold writes back (<see cref="Faults.WriteHold"/>).</param>
-    public static async Task<NodeCluster> CreateAsync(long lunBytes = 24L << 30, string extent = "128M", bool killTimer = true, bool device = false)
+    public static async Task<NodeCluster> CreateAsync(
+        long lunBytes = 24L << 30, string extent = "128M", bool killTimer = true, bool device = false, int ioTimeout = 1)
     {
         var cluster = new NodeCluster { KillTimer = killTimer };
         try
@@ -50,7 +51,7 @@ sealed class NodeCluster : IAsyncDisposable
                 cluster.loop = LoopDevice.Attach(cluster.File, 512, writable: true);
                 cluster.Lun = cluster.loop.Path;
             }
-            await cluster.MakeAsync("--watchdog-timeout", "0", "--extent-size", extent);
+            await cluster.MakeAsync(ioTimeout, "--watchdog-timeout", "0", "--extent-size", extent);
             return cluster;
         }
         catch
@@ -68,7 +69,7 @@ sealed class NodeCluster : IAsyncDisposable
         try
         {
             cluster.Lun = Directory.CreateDirectory(parent ?? cluster.run.At("share")).FullName;
-            await cluster.MakeAsync("--kind", "file");
+            await cluster.MakeAsync(ioTimeout: 1, "--kind", "file");
             return cluster;
         }
         catch
@@ -78,9 +79,9 @@ sealed class NodeCluster : IAsyncDisposable
         }
     }
 
-    async Task MakeAsync(params string[] options)
+    async Task MakeAsync(int ioTimeout, params string[] options)
     {
-        var made = await SpmAsync(["domain", "create", "--lun", Lun, "--io-timeout", "1", "--json", .. options]);
+        var made = await SpmAsync(["domain", "create", "--lun", Lun, "--io-timeout", $"{ioTimeout}", "--json", .. options]);
         Assert.True(made.ExitCode == 0, made.Errors);
         Domain = JsonDocument.Parse(made.Output).RootElement.GetProperty("domain").GetString()!;
     }

@@ -15,7 +15,8 @@ public sealed class NodeFailoverTests
     [Fact]
     public async Task Three_nodes_elect_one_SPM_and_SIGTERM_hands_over_without_losing_a_request()
     {
-        await using var cluster = await NodeCluster.CreateAsync(extent: "8M");
+        // No lease has to expire here, and a read that takes over a second on a busy machine is not the subject.
+        await using var cluster = await NodeCluster.CreateAsync(extent: "8M", ioTimeout: 4);
         var nodes = await cluster.StartAsync(1, 2, 3);
         var leader = await NodeCluster.LeaderAsync(nodes);
         var statuses = await Task.WhenAll(nodes.Select(node => node.Client.StatusAsync()));
