@@ -13,18 +13,8 @@ sealed class EventStore(EventArea area, PoolFence fence)
     EventReading? known;
     EventWriter? writer;
 
-    /// <summary>Opens the device for it. A failure shows again, and is told, when it is used.</summary>
-    public void Open()
-    {
-        try
-        {
-            _ = area.Area;
-        }
-        catch (IOException)
-        {
-            // As said.
-        }
-    }
+    /// <summary>Opens the device and starts to read the log. A failure occurs again, and is reported, when the log is used.</summary>
+    public void Open() => _ = ReadAsync().ContinueWith(static read => read.Exception, TaskScheduler.Default);
 
     /// <summary>Waits for what is being written.</summary>
     /// <param name="stop">Ends the waiting, not what has begun.</param>
