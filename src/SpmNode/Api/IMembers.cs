@@ -14,6 +14,8 @@ interface IMembers
     /// <summary>Waits until the other hosts can find this host's key. Until then they would refuse its requests.</summary>
     Task AnnouncedAsync();
 
+    /// <summary>False while this host has no host id, or its record for that generation is not written yet.</summary>
+    bool IsAnnounced { get; }
     /// <summary>The host whose API is at an address shows this.</summary>
     bool IsAt(string host, int port, X509Certificate2 shown);
 

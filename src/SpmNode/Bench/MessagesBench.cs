@@ -105,6 +105,8 @@ static class MessagesBench
 
         public Task AnnouncedAsync() => Task.CompletedTask;
 
+        public bool IsAnnounced => true;
+
         public bool IsAt(string host, int port, X509Certificate2 shown) => NodeKey.HashOf(shown) == key.Hash;
 
         public bool SpeaksTls(string host, int port) => true;

@@ -143,6 +143,7 @@ static class HostCommands
         : host.Kind == "joining" ? "joining"
         : host.Kind == "left" ? "ended while it joined"
         : host.Kind == "other" ? $"{host.State}, another program"
+        : host.State == "unknown" ? "unknown until its next renewal"
         : host.State;
 
     static string Wish(int preference, bool maintenance) =>

@@ -1,4 +1,6 @@
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Api;
 
 namespace OvirtSpm.SpmNode.Cluster;
@@ -18,7 +20,15 @@ sealed class MemberHandler(IMembers members, bool isOpen = false) : HttpMessageH
             // What is under way on the others ends there. Their other ends close them when nothing more comes.
             kept = now = new Kept(shown, new HttpMessageInvoker(MemberConnection.CreateHandler(members, isOpen)));
         }
-        return await now.Http.SendAsync(request, cancellationToken);
+        var wasAnnounced = members.IsAnnounced;
+        var response = await now.Http.SendAsync(request, cancellationToken);
+        if (response.StatusCode == HttpStatusCode.Unauthorized && !(wasAnnounced && members.IsAnnounced))
+        {
+            // The user's rights are not the cause, and callers wait out what is unavailable.
+            response.Dispose();
+            throw Refusal.Unavailable("a host that this request needs is joining the pool, and is not accepted yet. Try again shortly.");
+        }
+        return response;
     }
 
     protected override void Dispose(bool disposing)

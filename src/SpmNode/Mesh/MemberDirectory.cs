@@ -103,6 +103,17 @@ sealed class MemberDirectory(
     /// <summary>Reads the records if no host is known at this address.</summary>
     public Task LookForAsync(string host, int port) => At(host, port) is null ? LookAsync(LookLimit) : Task.CompletedTask;
 
+    public bool IsAnnounced
+    {
+        get
+        {
+            lock (gate)
+            {
+                return Self is { } self && self == announced;
+            }
+        }
+    }
+
     /// <summary>Waits until the others can find this host's key: its record follows a moment after each join.</summary>
     public Task AnnouncedAsync()
     {

@@ -13,6 +13,7 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 
     public Task AnnouncedAsync() => directory.AnnouncedAsync();
 
+    public bool IsAnnounced => directory.IsAnnounced;
     public bool IsAt(string host, int port, X509Certificate2 shown) =>
         directory.At(host, port) is { } there && NodeKey.HashOf(shown) is var key && (there.Key == key || there.NextKey == key);
 

@@ -21,6 +21,8 @@ sealed class ScriptedMembers(NodeKey own) : IMembers
 
     public Task AnnouncedAsync() => Announcing();
 
+    public bool IsAnnounced => true;
+
     public bool IsAt(string host, int port, X509Certificate2 shown) => NodeKey.HashOf(shown) == NodeKey.HashOf(Addresses[port].Certificate);
 
     public bool SpeaksTls(string host, int port) => Addresses.ContainsKey(port);
