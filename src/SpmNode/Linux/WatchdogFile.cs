@@ -81,11 +81,16 @@ public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/
     }
 
     /// <param name="number"><c>MAJOR:MINOR</c>: a link or a name of udev's may lead to the device.</param>
-    public static bool HasNoWayOut(string sysfs, string number)
+    public static bool HasNoWayOut(string sysfs, string number) => Attribute(sysfs, number, "nowayout") == "1";
+
+    /// <summary>A program has opened it, and only one can.</summary>
+    public static bool IsActive(string number, string sysfs = "/sys/class/watchdog") => Attribute(sysfs, number, "state") == "active";
+
+    static string? Attribute(string sysfs, string number, string name)
     {
         var described = number == FirstWatchdog ? System.IO.Path.Combine(sysfs, "watchdog0")
             : Directory.Exists(sysfs) ? Directory.EnumerateDirectories(sysfs).FirstOrDefault(device => Sysfs.Text($"{device}/dev") == number) : null;
-        return described is not null && Sysfs.Text($"{described}/nowayout") == "1";
+        return described is null ? null : Sysfs.Text($"{described}/{name}");
     }
 
     void Call(nuint request, string name, void* argument)

@@ -8,8 +8,14 @@ static class HostWatchdog
     const string Device = "/dev/watchdog";
 
     /// <returns>As <c>--watchdog</c> takes it, and what to say of it.</returns>
-    public static (string Setting, string Words) Find() => new[] { "wdmd", Device }.FirstOrDefault(one => Problem(one) is null) is { } usable
-        ? (usable, $"{usable}: resets this host when it hangs") : ("none", $"none: {Problem(Device)}. When this host hangs, a late write may reach the LUN");
+    public static (string Setting, string Words) Find()
+    {
+        var problem = Problem(Device)
+            ?? (WatchdogFile.IsActive(WatchdogFile.FirstWatchdog) ? $"{Device} is in use, for example by systemd or watchdog-mux" : null);
+        return (Problem("wdmd") is null ? "wdmd" : problem is null ? Device : null) is { } usable
+            ? (usable, $"{usable}: resets this host when it hangs")
+            : ("none", $"none: {problem}. When this host hangs, a late write may reach the LUN");
+    }
 
     /// <param name="setting">What a node is given; not <c>none</c>.</param>
     /// <returns>Why a node cannot use it; null when it can, as far as is seen from outside.</returns>

@@ -72,6 +72,10 @@ public sealed class DeviceWatchdogTests : IDisposable
             Assert.True(new WatchdogFile("/dev/null", sysfs).IsUnstoppable);
             Assert.False(WatchdogFile.HasNoWayOut(sysfs, "248:2"));
             Assert.False(WatchdogFile.HasNoWayOut(sysfs, "248:7"));
+            File.WriteAllText($"{sysfs}/watchdog0/state", "active\n");
+            File.WriteAllText($"{sysfs}/watchdog2/state", "inactive\n");
+            Assert.True(WatchdogFile.IsActive(WatchdogFile.FirstWatchdog, sysfs));
+            Assert.False(WatchdogFile.IsActive("248:2", sysfs));
             Assert.False(WatchdogFile.HasNoWayOut(Path.Combine(sysfs, "absent"), "248:0"));
         }
         finally
