@@ -47,6 +47,9 @@ public sealed partial class GuestWatch
         state = new(name, false, runStatus, connection.Trouble, 0, [], pause.Policy, false);
     }
 
+    /// <summary>The detail of a watch whose monitor lacks the commands of a virtual machine.</summary>
+    public const string NoGuest = "this QMP socket belongs to no guest, but for example to qemu-storage-daemon";
+
     /// <summary>Snapshot; safe to read from anywhere.</summary>
     public GuestState State => state;
 
@@ -195,8 +198,19 @@ public sealed partial class GuestWatch
         Begin(async () =>
         {
             var (before, began, last) = (runChanges, Now, lastLook);
-            var look = await BlockLook.TakeAsync(current, last, stop);
-            return () => Seen(look, began, before == runChanges);
+            try
+            {
+                var look = await BlockLook.TakeAsync(current, last, stop);
+                return () => Seen(look, began, before == runChanges);
+            }
+            catch (QmpCommandException refused) when (refused.ErrorClass == "CommandNotFound")
+            {
+                return () =>
+                {
+                    lookTrouble = NoGuest;
+                    FinishLook(options.PollInterval);
+                };
+            }
         }, current, trouble =>
         {
             lookTrouble = $"cannot read the guest's disks: {trouble}";

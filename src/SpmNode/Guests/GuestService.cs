@@ -73,6 +73,11 @@ sealed class GuestService(
             return begun;
         }
         await Task.WhenAny(guest.Seen, Task.Delay(FirstLook, clock));
+        if (guest.Watch.State.Detail == GuestWatch.NoGuest)
+        {
+            await ForgetAsync(begun.Name);
+            throw Refusal.Invalid($"{request.Qmp}: {GuestWatch.NoGuest}. Specify the socket of the QEMU that runs the guest.");
+        }
         return guest.Describe();
     }
 
@@ -318,7 +323,7 @@ sealed class GuestService(
         /// <summary>Called from the loop after every change: each extend is seen once.</summary>
         void Remember(GuestState state)
         {
-            if (state.Connected)
+            if (state.Connected || state.Detail == GuestWatch.NoGuest)
             {
                 seen.TrySetResult();
             }

@@ -103,11 +103,22 @@ public sealed class GuestServiceTests
         await guests.StopAsync();
     }
 
+    [Fact]
+    public async Task The_socket_of_a_storage_daemon_is_refused_and_not_watched()
+    {
+        var guests = await ServiceAsync(transport: new DisklessGuest { IsStorageDaemon = true });
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => guests.WatchAsync(new WatchGuestRequest("/run/a.qmp", null)));
+        Assert.Contains("belongs to no guest", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(guests.Guests());
+    }
+
     static async Task<GuestService> ServiceAsync(IWatchedGuests? roll = null, ListLogger? log = null, IQmpTransport? transport = null)
     {
         var host = await TestHost.JoinAsync(await TestDomain.LunAsync(), 2);
         return new GuestService(
-            path => transport ?? new Nobody(path), _ => null, host.Growth, host.Probe, GrowthPolicy.Default, TimeProvider.System, new MonitorInstruments(new Meter("test")), log ?? host.Log)
+            path => transport ?? new Nobody(path), _ => null, host.Growth, host.Probe, GrowthPolicy.Default,
+            // With a monitor that answers, the wait for its first reply must not time out.
+            transport is null ? TimeProvider.System : new ManualClock(), new MonitorInstruments(new Meter("test")), log ?? host.Log)
         {
             Roll = roll,
         };
@@ -145,6 +156,7 @@ public sealed class GuestServiceTests
     {
         public string Name => "diskless";
 
+        public bool IsStorageDaemon { get; init; }
         public async ValueTask<Stream> ConnectAsync(CancellationToken stop)
         {
             using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -155,7 +167,7 @@ public sealed class GuestServiceTests
             return client.GetStream();
         }
 
-        static async Task AnswerAsync(TcpClient monitor)
+        async Task AnswerAsync(TcpClient monitor)
         {
             using var lines = new StreamReader(monitor.GetStream());
             await using var replies = new StreamWriter(monitor.GetStream()) { AutoFlush = true };
@@ -163,8 +175,10 @@ public sealed class GuestServiceTests
             while (await lines.ReadLineAsync() is { } line)
             {
                 using var command = JsonDocument.Parse(line);
-                var value = command.RootElement.GetProperty("execute").GetString() == "query-status" ? """{"status": "running"}""" : "[]";
-                await replies.WriteLineAsync($$"""{"return": {{value}}, "id": {{command.RootElement.GetProperty("id")}}}""");
+                var reply = command.RootElement.GetProperty("execute").GetString() != "query-status" ? "\"return\": []"
+                    : IsStorageDaemon ? """ "error": {"class": "CommandNotFound", "desc": "not found"}"""
+                    : """ "return": {"status": "running"}""";
+                await replies.WriteLineAsync($$"""{ {{reply}}, "id": {{command.RootElement.GetProperty("id")}}}""");
             }
         }
     }
