@@ -12,6 +12,9 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
     /// <summary>Above the answer for a volume in thousands of pieces. What is longer is refused before it is read.</summary>
     public const int LargestMessageBytes = 4 << 20;
 
+    /// <summary>See <see cref="MeshAdmission"/>.</summary>
+    public int ConnectionsPerPeriod { get; init; } = Api.ConnectionLimit.OfThisProcess() / 2;
+
     static readonly string assembly = typeof(MeshSettings).Assembly.GetName().Name!;
 
     /// <remarks>
@@ -39,6 +42,10 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
         akka.remote.trusted-selection-paths = ["/user/node", "/system/cluster/core/daemon", "/system/cluster/heartbeatReceiver"]
         akka.remote.transport-failure-detector.acceptable-heartbeat-pause = 20 s
         akka.remote.log-remote-lifecycle-events = off
+        akka.remote.handshake-timeout = {{MeshAdmission.HandshakeSeconds}} s
+        akka.remote.adapters.admission = "{{typeof(MeshAdmission).FullName}}, {{assembly}}"
+        akka.remote.dot-netty.tcp.applied-adapters = [admission]
+        spm.connections-per-period = {{ConnectionsPerPeriod}}
         akka.remote.dot-netty.tcp.hostname = "{{Bind}}"
         akka.remote.dot-netty.tcp.public-hostname = "{{Told}}"
         akka.remote.dot-netty.tcp.port = {{Port}}

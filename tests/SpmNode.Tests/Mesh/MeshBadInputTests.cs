@@ -12,7 +12,7 @@ namespace OvirtSpm.SpmNode.Tests.Mesh;
 /// <summary>What strangers and broken peers send: refused, said once, and nobody else notices.</summary>
 public sealed class MeshBadInputTests : IAsyncDisposable
 {
-    readonly MeshWorld world = new();
+    readonly MeshWorld world = new() { ConnectionsPerPeriod = 20 };
     readonly ScriptedNode answering = new();
     readonly MeshHost asker;
     readonly MeshHost host;
@@ -27,6 +27,23 @@ public sealed class MeshBadInputTests : IAsyncDisposable
         await client.GetStream().WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
         Assert.Equal(0, await ReadToEndAsync(client.GetStream()));
         await StillAnswersAsync();
+    }
+
+    [Fact]
+    public async Task Idle_connections_above_the_limit_are_closed_and_members_stay_connected()
+    {
+        await BeginAsync();
+        var idle = Enumerable.Range(0, 60).Select(_ => new TcpClient("127.0.0.1", host.Peer!.Port)).ToList();
+        try
+        {
+            await AsyncWait.UntilAsync(() => host.Log.Any(line => line.Contains("more than 20 arrived", StringComparison.Ordinal)));
+            Assert.Equal(0, await ReadToEndAsync(idle[^1].GetStream()));
+            await StillAnswersAsync();
+        }
+        finally
+        {
+            idle.ForEach(client => client.Dispose());
+        }
     }
 
     [Fact]

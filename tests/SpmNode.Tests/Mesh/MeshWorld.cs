@@ -21,6 +21,8 @@ sealed class MeshWorld : IAsyncDisposable
     /// <summary>Where the hosts listen.</summary>
     public IPAddress Address { get; init; } = IPAddress.Loopback;
 
+    public int ConnectionsPerPeriod { get; init; } = 1000;
+
     public MeshHost Add(INodeService node, string? url = null)
     {
         var number = hosts.Count + 1;
@@ -53,7 +55,8 @@ sealed class MeshHost : IMeshDirectory
     public MeshHost(MeshWorld world, int number, string url, NodeKey key, INodeService service)
     {
         (this.world, Number, Url, Key) = (world, number, url, key);
-        Node = new MeshNode(new MeshSettings(world.Address, $"{world.Address}", 0), key, this, () => service, TimeProvider.System, Log);
+        var settings = new MeshSettings(world.Address, $"{world.Address}", 0) { ConnectionsPerPeriod = world.ConnectionsPerPeriod };
+        Node = new MeshNode(settings, key, this, () => service, TimeProvider.System, Log);
     }
 
     public int Number { get; }
