@@ -12,9 +12,11 @@ namespace OvirtSpm.BlockDomain;
 /// <summary>All volumes of a domain at one moment, and how to say them to people.</summary>
 sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray<VolumeInfo> Volumes)
 {
-    public static async Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group)
+    public static Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group) =>
+        JoinAsync(domain, group, [.. group.LogicalVolumes.Select(Facts)]);
+
+    static async Task<DomainView> JoinAsync(StorageDomain domain, VolumeGroup group, IReadOnlyList<VolumeFacts> facts)
     {
-        var facts = group.LogicalVolumes.Select(Facts).ToList();
         var slots = await new SlotStore(domain.Slots, domain.Uuid, domain.SlotLayout).ReadAsync(VolumeCatalogue.TakenSlots(facts));
         return new DomainView(domain, group, VolumeCatalogue.Join(domain.Uuid, facts, slots.GetValueOrDefault));
     }
@@ -26,8 +28,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         if (Guid.TryParseExact(reference, "D", out var uuid) && group.Find($"{uuid}") is not null)
         {
             var facts = VolumeCatalogue.Around($"{uuid}", group.LogicalVolumes.Select(Facts));
-            var slots = await new SlotStore(domain.Slots, domain.Uuid, domain.SlotLayout).ReadAsync(VolumeCatalogue.TakenSlots(facts));
-            var view = new DomainView(domain, group, VolumeCatalogue.Join(domain.Uuid, facts, slots.GetValueOrDefault));
+            var view = await JoinAsync(domain, group, facts);
             // The slot's word counts, and a damaged or half written one may name a parent that the tags do not.
             if (facts.Count == group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name))
                 || view.Volumes.All(volume => volume.Parent == Guid.Empty || view.Find(volume.Parent) is not null))

@@ -36,7 +36,7 @@ sealed class PoolCounters
 
     public Action? OnTakeover { get; init; }
 
-    /// <summary>The group as it is, after each commit and each scrub.</summary>
+    /// <summary>Called after each commit and each scrub with the group, and the bytes allocated to guests so far.</summary>
     public Action<VolumeGroup, long>? OnGroup { get; init; }
 
     public void Committed(int requestCount, TimeSpan duration)

@@ -12,7 +12,8 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
     public Task BeforeAsync(IPoolRequest request) => request switch
     {
         CreateVolumeRequest create => BeforeAsync(create.Parent ?? create.Source),
-        VolumeChange change and not (VolumeChange.Describe or VolumeChange.Set) => BeforeAsync(change.Volume),
+        // A snapshot checks its disks itself, once no QEMU can change them.
+        VolumeChange change and not (VolumeChange.Describe or VolumeChange.Set or VolumeChange.Freeze) => BeforeAsync(change.Volume),
         _ => Task.CompletedTask,
     };
 
