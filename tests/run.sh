@@ -156,7 +156,7 @@ prepare_jobs() {
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
         among "${job#*.}" Interop Lab LocalPool.Tests SanlockInterop && starting+=("${job#*.}")
-        [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel sqlite3)
+        [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel sqlite3 systemctl mkfs.btrfs)
     done
     precompile "${starting[@]}" &
     compiling=$!

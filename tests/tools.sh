@@ -19,7 +19,7 @@ policy_mark='# placed by ovirt-spm while it installs packages'
 declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-utils [qemu-storage-daemon]=qemu-system-common [lvs]=lvm2
     [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
-    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd)
+    [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd [systemctl]=systemd)
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
@@ -98,15 +98,15 @@ unpack_sanlock() {
 unpack_lab() {
     local target=$tools/lab temporary=$tools/lab.$$ kernel part wanted=()
     # An older clone may have unpacked less.
-    [[ -f $target/vmlinuz && -d $target/modules/arch && -d $target/modules/drivers/target && -d $target/modules/drivers/block && -d $target/modules/fs/nfsd && -f $target/modules/drivers/block/loop.ko ]] && return 0
+    [[ -f $target/vmlinuz && -d $target/modules/fs/btrfs ]] && return 0
     rm -rf "$target" "$tools"/lab.[0-9]*
     mkdir -p "$temporary" || return 1
     kernel=$(LC_ALL=C apt-cache depends linux-image-amd64 2>/dev/null | awk '$1 == "Depends:" && $2 ~ /^linux-image-[0-9]/ { print $2; exit }')
     [[ -n $kernel ]] || return 1
     for part in 'arch/x86/kvm/*' 'block/*' 'crypto/*' 'drivers/block/loop.ko' 'drivers/block/nbd.ko' 'drivers/block/virtio_blk.ko' 'drivers/char/*' 'drivers/crypto/ccp/*' 'drivers/md/*' \
         'drivers/net/*net*.ko' 'drivers/net/veth.ko' 'drivers/scsi/*' 'drivers/target/*' 'drivers/virtio/*' 'drivers/watchdog/*' 'fs/9p/*' \
-        'fs/configfs/*' 'fs/ext4/*' 'fs/fscache/*' 'fs/jbd2/*' 'fs/lockd/*' 'fs/mbcache.ko' 'fs/netfs/*' 'fs/nfs*' 'fs/overlayfs/*' 'lib/*' \
-        'net/9p/*' 'net/core/*' 'net/dns_resolver/*' 'net/sunrpc/*' 'virt/*'; do
+        'fs/btrfs/*' 'fs/configfs/*' 'fs/ext4/*' 'fs/fscache/*' 'fs/jbd2/*' 'fs/lockd/*' 'fs/mbcache.ko' 'fs/netfs/*' 'fs/nfs*' \
+        'fs/overlayfs/*' 'lib/*' 'net/9p/*' 'net/core/*' 'net/dns_resolver/*' 'net/sunrpc/*' 'virt/*'; do
         wanted+=("*/kernel/$part")
     done
     (cd "$temporary" && download "$kernel" busybox-static &&

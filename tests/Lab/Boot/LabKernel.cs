@@ -26,6 +26,9 @@ internal static class LabKernel
     /// <summary>What uses files as disks besides.</summary>
     public static IReadOnlyList<string> Files => InOrder(["ext4", "loop"]);
 
+    /// <summary>What a domain on btrfs needs besides.</summary>
+    public static IReadOnlyList<string> Btrfs => InOrder(["btrfs"]);
+
     /// <summary>What reads from a server of block devices besides.</summary>
     public static IReadOnlyList<string> Nbd => InOrder(["nbd"]);
 

@@ -1,0 +1,113 @@
+using System.Diagnostics;
+using OvirtSpm.Lab.Hosts;
+
+namespace OvirtSpm.Lab;
+
+/// <summary>The Debian package, installed by dpkg, with its units under systemd: each kind of storage works in their sandbox.</summary>
+[Trait("suite", "lab-thin")]
+public class PackageUnitTests
+{
+    /// <summary>For a script with a dozen commands, each of which starts .NET under emulation.</summary>
+    static readonly TimeSpan Patience = 3 * LabWait.Patience;
+
+    [Fact(Explicit = true)]
+    public async Task Every_kind_of_storage_works_under_the_units_of_the_package()
+    {
+        Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");
+        await using var run = LabRun.Create();
+        var package = await BuildPackageAsync(run.At("package"));
+        string[] disks = ["lun", "directory", "thin", "btrfs"];
+        var host = await LabSystemd.BootAsync(await run.BootAsync(1, [.. disks.Select(name => run.CreateLun(name, 12L << 30))]));
+        File.Move(package, Path.Combine(host.Share, "spm.deb"));
+        await host.DoAsync($"dpkg -i {host.Share}/spm.deb", Patience);
+
+        await LunAsync(host);
+        await DirectoryAsync(host);
+        await ThinAsync(host);
+        await BtrfsAsync(host);
+
+        await host.DoAsync("""
+            dpkg --purge ovirt-spm
+            [ -z "$(systemctl list-units --no-legend --state=active 'spm-*.service')" ]
+            """);
+    }
+
+    /// <summary>A stand-in for libvirt-guests needs the node until it has stopped, and systemd stops both.</summary>
+    static Task<string> LunAsync(LabSystemd host) => host.DoAsync("""
+        spm init --domain /dev/sda --address 127.0.0.1 --yes
+        grep /dev/watchdog /etc/spm/node.json
+        systemctl is-active spm-node
+        spm volume create --size 1G --alias disk --wait
+        qemu-io -f qcow2 -c 'write -P 1 0 1M' "$(spm volume activate disk --print path)"
+        dmsetup ls | grep -v 'No devices'
+        spm volume deactivate disk
+        spm snapshot create disk first
+        path=$(spm volume activate disk --print path)
+        printf '%s\n' '[Service]' Type=oneshot RemainAfterExit=yes 'ExecStop=/bin/sleep 5' 'ExecStop=/usr/bin/spm volume deactivate disk' \
+            >/etc/systemd/system/libvirt-guests.service
+        systemctl start libvirt-guests
+        qemu-io -f qcow2 -c 'read -P 1 0 1M' -c 'write -P 2 1M 1M' "$path"
+        systemctl stop spm-node libvirt-guests
+        [ "$(systemctl show --value -p Result libvirt-guests spm-node | xargs)" = 'success success' ]
+        spm volume export disk /run/disk.qcow2 --format qcow2 --domain /dev/sda
+        qemu-io -f qcow2 -c 'read -P 1 0 1M' -c 'read -P 2 1M 1M' /run/disk.qcow2
+        """, Patience);
+
+    static Task<string> DirectoryAsync(LabSystemd host) => host.DoAsync("""
+        mkfs.ext4 -q -E lazy_itable_init=1,lazy_journal_init=1 /dev/sdb
+        mkdir -p /srv/vms
+        mount /dev/sdb /srv/vms
+        mkdir /srv/vms/pool /srv/vms/old
+        qemu-img create -q -f qcow2 /srv/vms/old/vm.qcow2 64M
+        qemu-io -c 'write -P 3 0 1M' /srv/vms/old/vm.qcow2
+        echo /srv/vms/old >/etc/spm/allowed-paths
+        spm domain create --kind file --one-host --domain /srv/vms/pool
+        echo '{ "domain": "/srv/vms/pool", "state": "/var/lib/spm/directory" }' >/etc/spm/node.json
+        systemctl start spm-node
+        export SPM_URL=127.0.0.1:7400
+        spm volume create --size 16M --alias empty --wait
+        spm volume create old --adopt /srv/vms/old/vm.qcow2 --format qcow2
+        spm snapshot create old first
+        qemu-io -f qcow2 -c 'read -P 3 0 1M' "$(spm volume activate old --print path)"
+        spm volume deactivate old
+        spm snapshot delete old first
+        spm volume delete empty
+        systemctl stop spm-node
+        """, Patience);
+
+    /// <summary>Under the sandboxed unit: lvm2 has to archive its metadata in /etc.</summary>
+    static Task<string> ThinAsync(LabSystemd host) => host.DoAsync("""
+        spm domain create --kind thin --domain vg:fast --device /dev/sdc
+        echo '{ "domain": "vg:fast", "state": "/var/lib/spm/thin" }' >/etc/spm/node.json
+        systemctl start spm-node
+        export SPM_URL=127.0.0.1:7400
+        spm volume create --size 64M --alias db
+        qemu-io -f raw -c 'write -P 4 0 1M' "$(spm volume activate db --print path)"
+        spm volume create --parent db --alias copy
+        qemu-io -f raw -c 'read -P 4 0 1M' "$(spm volume activate copy --print path)"
+        systemctl stop spm-node
+        """, Patience);
+
+    /// <summary>Under the unit for local domains, which may create setuid files.</summary>
+    static Task<string> BtrfsAsync(LabSystemd host) => host.DoAsync("""
+        spm domain create --kind btrfs --domain /srv/fast --device /dev/sdd
+        echo '{ "domain": "/srv/fast", "listen": "127.0.0.1:7402" }' >/etc/spm/fast.json
+        systemctl start spm-local@fast
+        export SPM_URL=127.0.0.1:7402
+        install -D -m 4755 /bin/true /srv/vms/tree/sbin/init
+        tar -C /srv/vms/tree -cf /srv/vms/old/tree.tar .
+        spm template add /srv/vms/old/tree.tar --format tree --alias base
+        spm volume create --parent base --alias container
+        [ -u "$(spm volume activate container --print path)/sbin/init" ]
+        """, Patience);
+
+    static async Task<string> BuildPackageAsync(string directory)
+    {
+        var start = new ProcessStartInfo(Clone.At("spm"), ["package", "--output", directory]) { RedirectStandardOutput = true };
+        using var build = Process.Start(start)!;
+        var package = await build.StandardOutput.ReadToEndAsync();
+        await build.WaitForExitAsync();
+        Assert.True(build.ExitCode == 0, "'./spm package' failed");
+        return package.Trim();
+    }
+}
