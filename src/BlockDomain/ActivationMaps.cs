@@ -189,7 +189,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             }
             if (!sector.IsIdle && sector.Owner.BootId != self.BootId)
             {
-                notes.Add($"entries of an earlier boot cleared: slots {string.Join(", ", sector.Active().Select(a => a.Slot))}");
+                notes.Add($"cleared entries from an earlier boot: slots {string.Join(", ", sector.Active().Select(a => a.Slot))}");
                 await domain.Spm.WriteAsync(own.Clear(part, self, generation).Sector.OffsetBytes, own.Clear(part, self, generation).Sector.Bytes);
             }
         }
@@ -209,7 +209,9 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             {
                 // R7: on a device that this life has not open no lock of ours proves that the former life's writes have returned.
                 leftBehind = true;
-                notes.Add($"slot {slot} was left active by an earlier run of this node and stays active: its volume lies on {absent}, which this host does not see");
+                notes.Add(
+                    $"slot {slot} was left active by an earlier run of this node and stays active: " +
+                    $"its volume is stored on {absent}, which this host cannot see");
                 continue;
             }
             await SetInsideAsync(slot, ActivationMode.Inactive, generation);

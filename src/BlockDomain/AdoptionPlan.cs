@@ -19,21 +19,27 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
     {
         if (options.IoTimeoutSeconds is < 1 or > 255 || options.WatchdogTimeoutSeconds is < 0 or > 3600)
         {
-            throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; 10 and 60 are oVirt's.");
+            throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; oVirt uses 10 and 60.");
         }
-        var (group, what) = (domain.Group, $"{domain.Lun.Path}: domain {domain.Uuid} is not adopted");
+        var (group, what) = (domain.Group, $"{domain.Lun.Path}: domain {domain.Uuid} cannot be adopted");
         if (domain.Description.Version != DomainLimits.Version)
         {
-            throw Refusal.Conflict($"{what}: it is of version {domain.Description.Version}. Upgrade it to version {DomainLimits.Version} in oVirt first; until then it can be read.");
+            throw Refusal.Conflict(
+                $"{what}: it is version {domain.Description.Version}. Upgrade it to version {DomainLimits.Version} in oVirt first; " +
+                "until then it is read-only.");
         }
         if (group.ExtentSizeBytes != DomainLimits.ExtentBytes)
         {
-            throw Refusal.Conflict($"{what}: its extents have {group.ExtentSizeBytes} bytes, those of oVirt have {DomainLimits.ExtentBytes}, so another program made it. Only domains in oVirt's layout are adopted.");
+            throw Refusal.Conflict(
+                $"{what}: its extent size is {group.ExtentSizeBytes} bytes, but oVirt uses {DomainLimits.ExtentBytes}, so another " +
+                "program created it. Only domains with oVirt's layout can be adopted.");
         }
         if (group.Tags.FirstOrDefault(PoolTags.IsOurs) is { } ours)
         {
             // Its maps and its journal are lost with the volume: hosts of ours may still have volumes active.
-            throw Refusal.Damaged($"{what}: its tag {ours} shows that it was adopted before, but its volume 'spm' is missing. Restore that with 'spm metadata restore'. Or, if no host serves a volume of the domain, remove the tags of ovirt-spm with vgchange --deltag.");
+            throw Refusal.Damaged(
+                $"{what}: its tag {ours} shows that it was adopted before, but its volume 'spm' is missing. Restore that volume with " +
+                "'spm metadata restore' or, if no host serves a volume of the domain, remove the ovirt-spm tags with vgchange --deltag.");
         }
         var read = await domain.Lun.ReadGroupAsync();
         if (read.WriteProblem is { } problem)
@@ -42,7 +48,9 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
         }
         if (read.Copies.Count(copy => copy.State is not CopyState.Ignored) < 2)
         {
-            throw Refusal.Conflict($"{what}: writing needs two used metadata copies on its device (R5). oVirt makes two: switch them on with pvchange --metadataignore n.");
+            throw Refusal.Conflict(
+                $"{what}: writing requires two active metadata copies on its device (R5). oVirt creates two: " +
+                "enable them with pvchange --metadataignore n.");
         }
         // On the first device, like the leases: the other devices carry nothing but extents of volumes.
         var trial = new VolumeGroupDraft(group, pv => pv.Index == 0);
@@ -67,17 +75,23 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
         if (options.WatchdogTimeoutSeconds > 0)
         {
             // sanlock writes its value nowhere on the LUN: nobody else can find out that the two differ.
-            yield return $"the watchdog timeout of {options.WatchdogTimeoutSeconds} s must be sanlock's on every host that uses this domain (watchdog_fire_timeout in sanlock.conf; 60 s where it is not set): with another one, a host is taken for dead before it is reset.";
+            yield return
+                $"the watchdog timeout of {options.WatchdogTimeoutSeconds} s must match sanlock's on every host that uses this domain " +
+                "(watchdog_fire_timeout in sanlock.conf; 60 s by default): otherwise a host is considered dead before it is reset.";
         }
         if (domain.Description.Pool is { } pool)
         {
-            yield return $"it is attached to data center {pool} of oVirt: put it into maintenance and detach it there. While a host of oVirt is in it, no host of ovirt-spm becomes SPM (R23).";
+            yield return
+                $"it is attached to the oVirt data center {pool}: put it into maintenance and detach it there. " +
+                "While an oVirt host is in the domain, no ovirt-spm host becomes SPM (R23).";
         }
         var unfinished = domain.Group.LogicalVolumes.Where(lv => !SpecialVolumes.IsSpecial(lv.Name))
             .Count(lv => VolumeTags.Parse(lv.Tags, out _) is { Initializing: true } or { Removal: not RemovalMark.None });
         if (unfinished > 0)
         {
-            yield return $"{unfinished} volumes were created or deleted in part by oVirt; they stay as they are, 'spm domain check' names them.";
+            yield return
+                $"{unfinished} volumes were partially created or deleted by oVirt; " +
+                "they are left unchanged, and 'spm domain check' lists them.";
         }
     }
 }

@@ -21,8 +21,10 @@ sealed class AnswerCheck(PoolDomain domain)
             return null;
         }
         var read = await domain.ReadMetadataAsync();
-        return read.Group is not { } now ? Refusal.Unavailable($"the SPM's answer for volume {reply.Volume} cannot be compared with the metadata: {read.Problem} Trying again is harmless.")
-            : Objection(now, reply) is { } why ? Refusal.Damaged($"the SPM's answer for volume {reply.Volume} is not loaded, since by the metadata on the LUN {why}.")
+        return read.Group is not { } now ? Refusal.Unavailable(
+            $"the SPM's reply for volume {reply.Volume} cannot be verified against the metadata: {read.Problem} It is safe to retry.")
+            : Objection(now, reply) is { } why ? Refusal.Damaged(
+                $"the SPM's reply for volume {reply.Volume} was rejected: according to the metadata on the LUN, {why}.")
             : null;
     }
 
@@ -31,6 +33,7 @@ sealed class AnswerCheck(PoolDomain domain)
         var owners = known is { } last && ReferenceEquals(last.Group, group) ? last.Owners : new ExtentOwners(group);
         known = (group, owners);
         return reply.Segments.Select(segment => LvmUuid.TryParse(segment.PvUuid.AsSpan(), out var pv)
-            ? owners.Objection(reply.Volume, pv, segment.PvOffsetBytes, segment.LengthBytes) : $"'{segment.PvUuid}' is no device").FirstOrDefault(why => why is not null);
+            ? owners.Objection(reply.Volume, pv, segment.PvOffsetBytes, segment.LengthBytes)
+                : $"'{segment.PvUuid}' is not a device").FirstOrDefault(why => why is not null);
     }
 }

@@ -26,19 +26,26 @@ static class DomainCheck
         {
             var domain = await StorageDomain.OpenAnyAsync(lun);
             var pool = domain as PoolDomain;
-            findings.Add(new(true, "domain", $"{domain.Uuid}, version {domain.Description.Version}, {domain.Group.Version}{(pool is null ? "; made by oVirt, not adopted" : "")}"));
+            findings.Add(new(true, "domain",
+                $"{domain.Uuid}, version {domain.Description.Version}, " +
+                $"{domain.Group.Version}{(pool is null ? "; created by oVirt, not adopted" : "")}"));
             if (domain.Group.SystemId is { Length: > 0 } system)
             {
                 findings.Add(new(true, "guard", DomainGuard.Describe(domain, domain.Group).On ? "stock lvm2 refuses to change this domain" : $"stock lvm2 lets only the system '{system}' change this domain; 'spm domain guard' did not set that"));
             }
-            findings.AddRange(domain.Devices.Missing().Select(device => new Finding(false, "device", $"{device} is not seen by this host")));
+            findings.AddRange(domain.Devices.Missing().Select(device => new Finding(false, "device",
+                $"{device} is not visible on this host")));
             if (pool is not null && pool.SuperblockError != OvirtSpm.Volumes.RecordError.None)
             {
-                findings.Add(new(false, "spm", $"superblock, byte 0: {Explanation.Of(pool.SuperblockError)}; the second one at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
+                findings.Add(new(false, "spm",
+                    $"superblock, byte 0: {Explanation.Of(pool.SuperblockError)}; " +
+                    $"the backup at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
             }
             if (SpaceTags.Parse(domain.Group.Tags).Wrong is { Count: > 0 } wrong)
             {
-                findings.Add(new(false, "domain", $"tags {string.Join(", ", wrong)} are not valid: the most cautious setting is used; 'spm domain set' writes them again"));
+                findings.Add(new(false, "domain",
+                    $"tags {string.Join(", ", wrong)} are not valid: the most conservative setting is used; " +
+                    "'spm domain set' rewrites them"));
             }
             await CheckOthersAsync(domain, findings);
             await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
@@ -87,7 +94,8 @@ static class DomainCheck
             foreach (var (part, at) in host.Parts.Select((part, at) => (part, at)).Where(p => p.part.Sector is null))
             {
                 findings.Add(new(false, "spm",
-                    $"activation map of host id {host.Host}, byte {domain.Layout.MapOffsetBytes(host.Host, at)}: {Explanation.Of(part.Error)}; every volume counts as in use, nothing is deleted"));
+                    $"activation map of host id {host.Host}, byte {domain.Layout.MapOffsetBytes(host.Host, at)}: " +
+                    $"{Explanation.Of(part.Error)}; every volume counts as in use, and none can be deleted"));
             }
         }
     }

@@ -71,5 +71,5 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
     }
 
     static Refusal NotSeen(string what, string device) => Refusal.Conflict(
-        $"{what} lies on {device}, which this host does not see. Connect it, or say where it is with --device.");
+        $"{what} is stored on {device}, which this host cannot see. Connect the device, or specify its path with --device.");
 }

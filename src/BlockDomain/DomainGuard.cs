@@ -47,11 +47,11 @@ static class DomainGuard
     {
         if (domain.Description.Pool is { } pool)
         {
-            return $"it is attached to data center {pool} of oVirt";
+            return $"it is attached to the oVirt data center {pool}";
         }
         // One commit of ours makes all special volumes; where `spm` came later, or is not there, another program made the domain.
         return group.Find(SpecialVolumes.Spm.Name)?.CreationTime is { } ours && group.Find(SpecialVolumes.Metadata.Name)?.CreationTime is { } theirs
             && (ours - theirs).Duration() <= OneMoment
-            ? null : "oVirt made it";
+            ? null : "oVirt created it";
     }
 }

@@ -62,7 +62,7 @@ sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string
             throw new Qcow2Refused(Qcow2Fault.Truncated, "its extents are not linear");
         }
         return view.Domain.Devices.Missing(view.Group, lv) is { } absent
-            ? throw new Qcow2Refused(Qcow2Fault.Truncated, $"it lies on {absent}, which this host does not see")
+            ? throw new Qcow2Refused(Qcow2Fault.Truncated, $"it is stored on {absent}, which this host cannot see")
             : new VolumeImage(view.Domain.Devices.Table(view.Group, lv));
     }
 }

@@ -17,7 +17,8 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
         if (read.Group is not { } group)
         {
             throw Refusal.Damaged(
-                $"{lun.Path}: no domain can be read there, so nothing is removed. 'spm domain check' shows what the device holds; 'spm domain create --wipe' overwrites all of it.");
+                $"{lun.Path}: no readable domain was found, so nothing was removed. 'spm domain check' shows what the device holds; " +
+                "'spm domain create --wipe' overwrites all of it.");
         }
         if (!yes)
         {
@@ -26,14 +27,19 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
         switch (PoolTags.StateOf(group.Tags))
         {
             case DomainState.Ready:
-                await new DomainUse(await PoolDomain.OpenAsync(lun), bootClock).RefuseWhenUsedAsync("the domain is not removed", wait, stop);
+                await new DomainUse(await PoolDomain.OpenAsync(lun), bootClock).RefuseWhenUsedAsync(
+                    "the domain was not removed", wait, stop);
                 break;
             case DomainState.Unready:
                 break;
             case DomainState.Contradictory:
-                throw Refusal.Conflict($"{lun.Path}: volume group {group.Name} is tagged both ready and unready; nothing is removed. Find out which tag is wrong and remove it with vgchange --deltag.");
+                throw Refusal.Conflict(
+                    $"{lun.Path}: volume group {group.Name} is tagged both ready and unready; nothing was removed. " +
+                    "Find out which tag is wrong and remove it with vgchange --deltag.");
             default:
-                throw Refusal.Conflict($"{lun.Path}: volume group '{group.Name}' is not a storage domain; nothing is removed. Remove it with vgremove and pvremove of lvm2.");
+                throw Refusal.Conflict(
+                    $"{lun.Path}: volume group '{group.Name}' is not a storage domain; nothing was removed. " +
+                    "Remove it with lvm2's vgremove and pvremove.");
         }
         await lun.Others.LookAsync(group);
         // The first device first: nothing finds the others without it.
@@ -52,7 +58,8 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
             }
             else
             {
-                left.Add($"'{pv.DeviceHint}' ({pv.Uuid}) is not seen by this host and still has its label: remove that with pvremove");
+                left.Add(
+                    $"'{pv.DeviceHint}' ({pv.Uuid}) is not visible on this host and still has its label: remove the label with pvremove");
             }
         }
         return left;

@@ -52,7 +52,7 @@ sealed class NoOtherDevices : IOtherDevices
 
     public ILun Open(string path) => throw Refusal.Conflict($"{path} cannot be used: this LUN was opened without the other devices of its group.");
 
-    public void Join(LvmUuid pv, ILun device) => throw new InvalidOperationException("this LUN was opened alone");
+    public void Join(LvmUuid pv, ILun device) => throw new InvalidOperationException("this LUN was opened without its other devices");
 
     public void Release(ILun device) => device.Dispose();
 }

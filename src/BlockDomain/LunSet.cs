@@ -121,7 +121,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
         {
             if (closed)
             {
-                throw Refusal.Unavailable($"{device.Path} is not used: this program is ending.");
+                throw Refusal.Unavailable($"{device.Path} cannot be used: this program is exiting.");
             }
             if (others.ContainsKey(pv))
             {
@@ -133,7 +133,8 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
                 if (!device.TryLock(offset, length))
                 {
                     taken.ForEach(one => device.Unlock(one.Offset, one.Length));
-                    throw Refusal.Unavailable($"{device.Path}: writes that this host issued earlier have not returned, or another process uses this host id there");
+                    throw Refusal.Unavailable(
+                        $"{device.Path}: earlier writes by this host are still in flight, or another process uses this host id there");
                 }
                 taken.Add((offset, length));
             }
@@ -195,8 +196,8 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
             if (device.SectorSize != SectorSize || device.SizeBytes < end)
             {
                 problem = device.SectorSize != SectorSize
-                    ? $"{device.Path} has sectors of {device.SectorSize} bytes, the domain has {SectorSize}"
-                    : $"{device.Path} has {device.SizeBytes} bytes, its extents end at {end}";
+                    ? $"{device.Path} has {device.SectorSize}-byte sectors, but the domain uses {SectorSize}"
+                    : $"{device.Path} has {device.SizeBytes} bytes, but its extents end at {end}";
                 device.Dispose();
                 return problem;
             }

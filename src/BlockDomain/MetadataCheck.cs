@@ -31,7 +31,9 @@ static class MetadataCheck
         }
         foreach (var text in read.RingTexts)
         {
-            findings.Add(new(true, text.PvName, $"metadata of '{text.GroupName}' with seqno {text.Seqno} lies at byte {text.OffsetBytes}, and no header names it"));
+            findings.Add(new(true, text.PvName,
+                $"metadata of '{text.GroupName}' with seqno {text.Seqno} is stored at byte {text.OffsetBytes}, but no header points to " +
+                "it"));
         }
         if (read.Problem is { } problem)
         {
@@ -53,7 +55,7 @@ static class MetadataCheck
         }
         foreach (var volume in group.LogicalVolumes.Where(volume => volume.EditRefusal is not null))
         {
-            findings.Add(new(true, "volume", $"{volume.Name} is not changed: {volume.EditRefusal}"));
+            findings.Add(new(true, "volume", $"{volume.Name} cannot be changed: {volume.EditRefusal}"));
         }
     }
 

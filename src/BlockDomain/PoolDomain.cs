@@ -80,7 +80,8 @@ sealed class PoolDomain : StorageDomain, ILeaseGround, IExtentSpace
             // Whoever brings the metadata back: without them nobody else can come either, with other timeouts or the same.
             return null;
         }
-        return read.Group is not { } group ? throw Refusal.Unavailable($"no host id is taken because the volume group cannot be read: {read.Problem}")
+        return read.Group is not { } group ? throw Refusal.Unavailable(
+            $"no host id is acquired because the volume group cannot be read: {read.Problem}")
             : PoolTags.TryParse(group.Tags, out var now, out var where) ? TimingOf(now)
             : throw Refusal.Damaged($"{Lun.Path}: tag {where} of {group.Name} is malformed or appears twice, so the pool's timeouts are not known.");
     }
@@ -101,12 +102,14 @@ sealed class PoolDomain : StorageDomain, ILeaseGround, IExtentSpace
         if (description.Version != DomainLimits.Version)
         {
             throw Refusal.Conflict(
-                $"{lun.Path}: domain {group.Name} is of version {description.Version}: it can be read ('spm domain info', 'spm volume list') but not changed. Upgrade it to version {DomainLimits.Version} in oVirt, then adopt it with 'spm domain adopt'.");
+                $"{lun.Path}: domain {group.Name} is version {description.Version}: it can be read ('spm domain info', 'spm volume " +
+                $"list') but not changed. Upgrade it to version {DomainLimits.Version} in oVirt, then adopt it with 'spm domain adopt'.");
         }
         if (group.Find(SpecialVolumes.Spm.Name) is null)
         {
             throw Refusal.Conflict(
-                $"{lun.Path}: domain {group.Name} has no volume 'spm': oVirt made it, and it is not adopted yet. It can be read; 'spm domain adopt --lun {lun.Path}' shows what has to be added before it can be served.");
+                $"{lun.Path}: domain {group.Name} has no volume 'spm': oVirt created it, and it is not adopted yet. It can be read; " +
+                $"'spm domain adopt --lun {lun.Path}' shows what has to be added before it can be served.");
         }
         var domain = new PoolDomain(lun, group, description, tags) { IsMetadataLost = isLost };
         (domain.Superblock, domain.SuperblockError) = await SuperblockReading.ReadAsync(domain.Spm, domain.Uuid, lun.Path);

@@ -50,7 +50,7 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
     {
         if (layout.Version != SlotLayout.Current.Version)
         {
-            throw new InvalidOperationException("slots of version 4 are only read");
+            throw new InvalidOperationException("version 4 slots are read-only");
         }
         var head = new byte[Math.Max(area.SectorSize, SlotGeometry.TextBytes + SlotRecord.SizeBytes)];
         var at = layout.OffsetBytes(slot);
@@ -58,7 +58,9 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
         var next = new byte[SlotGeometry.TextBytes];
         if (text.Write(next) is var error && error != SlotError.None)
         {
-            throw Refusal.Invalid($"the slot of volume {volume} was not written: {Explanation.Of(error, "")}. 'spm volume rename {volume} NAME' gives it a shorter one.");
+            throw Refusal.Invalid(
+                $"the slot of volume {volume} was not written: {Explanation.Of(error, "")}. " +
+                $"Give the volume a shorter name with 'spm volume rename {volume} NAME'.");
         }
         SlotRecord.For(slot, volume, domain, next, head.AsSpan(0, SlotGeometry.TextBytes)).Format(head.AsSpan(SlotRecord.OffsetBytes, SlotRecord.SizeBytes));
         if (area.SectorSize == SlotGeometry.TextBytes)

@@ -108,14 +108,20 @@ class StorageDomain : IHostIds
         var read = await lun.ReadGroupAsync();
         if (read.Group is null && read.Labels is [{ } label] && read.Copies.Count > 0 && read.Copies.All(copy => copy.State is CopyState.Ignored))
         {
-            throw Refusal.Conflict($"{lun.Path} is one of the other devices of a volume group (physical volume {label.PvUuid}): the metadata lies on the first one. Give that device.");
+            throw Refusal.Conflict(
+                $"{lun.Path} is a secondary device of a volume group (physical volume {label.PvUuid}): " +
+                "the metadata is stored on the first device. Specify that device.");
         }
         if (read.Group is { } found && read.Labels is [{ } own] && own.PvUuid != found.PhysicalVolumes[0].Uuid)
         {
-            throw Refusal.Conflict($"{lun.Path} is not the first device of volume group '{found.Name}', which is {found.PhysicalVolumes[0].Uuid}, last seen as '{found.PhysicalVolumes[0].DeviceHint}'. Give that device.");
+            throw Refusal.Conflict(
+                $"{lun.Path} is not the first device of volume group '{found.Name}', which is {found.PhysicalVolumes[0].Uuid}, last seen " +
+                $"as '{found.PhysicalVolumes[0].DeviceHint}'. Specify that device.");
         }
         return read.Group ?? throw Refusal.Damaged(
-            $"{lun.Path}: no volume group can be read. {(read.Copies.Count == 0 ? "It has no metadata copy of LVM2" : string.Join("; ", read.Copies))}. 'spm domain check --lun' shows every copy.");
+            $"{lun.Path}: no volume group can be read. " +
+            $"{(read.Copies.Count == 0 ? "It has no LVM2 metadata copy" : string.Join("; ", read.Copies))}. " +
+            "'spm domain check --lun' shows every copy.");
     }
 
     /// <exception cref="Refusal">It is no domain, or its tags cannot be believed.</exception>
@@ -126,14 +132,20 @@ class StorageDomain : IHostIds
         {
             throw Refusal.Conflict(state switch
             {
-                DomainState.Unready => $"{lun.Path}: the creation of domain {group.Name} did not end. Remove it with 'spm domain remove' and create it again.",
-                DomainState.Contradictory => $"{lun.Path}: volume group {group.Name} is tagged both ready and unready; nothing is changed. Find out which tag is wrong and remove it with vgchange --deltag.",
-                _ => $"{lun.Path}: volume group '{group.Name}' is not a storage domain. 'spm domain create' makes one on an empty LUN.",
+                DomainState.Unready =>
+                    $"{lun.Path}: the creation of domain {group.Name} did not complete. " +
+                    "Remove it with 'spm domain remove' and create it again.",
+                DomainState.Contradictory =>
+                    $"{lun.Path}: volume group {group.Name} is tagged both ready and unready; nothing was changed. " +
+                    "Find out which tag is wrong and remove it with vgchange --deltag.",
+                _ => $"{lun.Path}: volume group '{group.Name}' is not a storage domain. 'spm domain create' creates one on an empty LUN.",
             });
         }
         if (DomainMetadata.TryParse(group.Tags, out var described, out var where) is var error && error != DomainError.None)
         {
-            throw Refusal.Damaged($"{lun.Path}: the domain's description in the tags of {group.Name} is not valid: {OvirtSpm.Volumes.Explanation.Of(error, where)} ({error} at {where}).");
+            throw Refusal.Damaged(
+                $"{lun.Path}: the domain metadata in the tags of {group.Name} is not valid: " +
+                $"{OvirtSpm.Volumes.Explanation.Of(error, where)} ({error} at {where}).");
         }
         if (!PoolTags.TryParse(group.Tags, out var tags, out where))
         {
@@ -142,11 +154,14 @@ class StorageDomain : IHostIds
         if (described!.BlockSize != lun.SectorSize)
         {
             throw Refusal.Conflict(
-                $"{lun.Path}: the domain was created for sectors of {described.BlockSize} bytes, the device has {lun.SectorSize}. Give --sector-size for a file.");
+                $"{lun.Path}: the domain was created for {described.BlockSize}-byte sectors, but the device has {lun.SectorSize}. " +
+                "For a file, specify --sector-size.");
         }
         if (described.AlignmentBytes != DomainLimits.AlignmentBytes)
         {
-            throw Refusal.Conflict($"{lun.Path}: the leases of domain {group.Name} lie {described.AlignmentBytes} bytes apart; only {DomainLimits.AlignmentBytes} is supported. Use it with oVirt.");
+            throw Refusal.Conflict(
+                $"{lun.Path}: the leases of domain {group.Name} are aligned to {described.AlignmentBytes} bytes; " +
+                $"only {DomainLimits.AlignmentBytes} is supported. Use it with oVirt.");
         }
         return (described, tags);
     }

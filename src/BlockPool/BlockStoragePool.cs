@@ -159,7 +159,7 @@ sealed class BlockStoragePool : ILeadingPool
 
     Task<VolumeReply> CreatedBefore(Guid volume) => term.Volumes.Find(volume) is { } there
         ? Task.FromResult(Describe(there))
-        : throw Refusal.NotFound($"volume {volume} was created by this request and has been deleted since.");
+        : throw Refusal.NotFound($"volume {volume} was created by this request and has since been deleted.");
 
     public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) => requests.AskAsync(
         request.Request, OperationKind.Create,
@@ -205,7 +205,7 @@ sealed class BlockStoragePool : ILeadingPool
             volume => term.Volumes.Find(volume) is { } there
                 ? Task.FromResult(Describe(there))
                 : change.IsMerge ? Task.FromResult(VolumeReply.Merged($"{volume}"))
-                : throw Refusal.NotFound($"volume {volume} was changed by this request and has been deleted since."))
+                : throw Refusal.NotFound($"volume {volume} was changed by this request and has since been deleted."))
         : await ChangeAsync(change, null, progress);
 
     async Task<GuardReply> GuardAsync(bool? wanted) => wanted is { } on
@@ -225,7 +225,9 @@ sealed class BlockStoragePool : ILeadingPool
         if (work.IsMerging(volume))
         {
             // Half of it may be in its parent: without it nobody could read that one any more.
-            throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and is deleted with that. 'spm journal show' shows what the merge waits for.");
+            throw Refusal.Unavailable(
+                $"volume {volume.Name} is being merged into its parent and will be deleted by the merge. " +
+                "'spm journal show' shows what the merge is waiting for.");
         }
         var deleted = await removal.DeleteAsync(volume.Name, id, wipe, discard, progress);
         await new ImageLabels(work).ChildLeftAsync(volume.Parent);

@@ -26,7 +26,8 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
         new DeadHostCheck(membership).Check(host, name);
         if (!membership.TryLockOther(host.Id))
         {
-            throw Refusal.Conflict($"a process of this machine holds host id {host.Id}: {host} is alive, or its last writes have not returned.");
+            throw Refusal.Conflict(
+                $"a process on this host holds host id {host.Id}: {host} is alive, or its last writes are still in flight.");
         }
         try
         {
@@ -57,7 +58,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
             // Read directly before the write: it may have come back since the table was filled, and its entries are then its own.
             if (!await membership.IsStillAsync(host.View))
             {
-                throw Refusal.Conflict($"{host} has come back. Nothing more was changed; deactivate its volumes there.");
+                throw Refusal.Conflict($"{host} has rejoined. No further changes were made; deactivate its volumes on that host.");
             }
             repaired += sector is null ? 1 : 0;
             var write = map.Clear(part, membership.Identity.MapOwner, membership.Generation);
@@ -68,11 +69,14 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
         {
             await new MemberRecordStore(term.Domain).CloseAsync(host.Id, fenced);
         }
-        log.Say($"{host} was confirmed dead: {(cleared.Count > 0 ? $"slots {string.Join(", ", cleared)} are free again" : "it had nothing active")}"
+        log.Say(
+            $"{host} was confirmed dead: " +
+            $"{(cleared.Count > 0 ? $"slots {string.Join(", ", cleared)} are free again" : "it had no active volumes")}"
             + (repaired > 0 ? $", {repaired} unreadable parts of its activation map rewritten" : ""));
         // R1: read after the last write returned; after the deadline another SPM may have read the old map.
         return term.Fence.MayWrite()
             ? new ConfirmDeadReply(host.Id, host.Name, cleared, repaired)
-            : throw Refusal.Unknown($"the activation map of {host} was written, but this host stopped being SPM meanwhile. Try again: that is harmless.");
+            : throw Refusal.Unknown(
+                $"the activation map of {host} was written, but this host stopped being SPM in the meantime. It is safe to retry.");
     }
 }

@@ -54,13 +54,15 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice)
         if (made is null)
         {
             throw Refusal.Conflict(
-                $"{device.Path}: {problem}. Nothing was written. Give another device; if its data may be lost, erase it first (wipefs -a; pvremove for a device of a volume group).");
+                $"{device.Path}: {problem}. Nothing was written. Specify another device or, if its data is not needed, erase it first " +
+                "(wipefs -a; pvremove for a member of a volume group).");
         }
         // R8: before the first byte, so that whoever waits for writes waits for these, too.
         term.Domain.Lun.Others.Join(made.Uuid, device);
         if (!await WriteAsync(made))
         {
-            throw Refusal.NotLeader($"{device.Path} was not added: this host stopped being SPM. Try again; the next SPM continues where this one stopped.");
+            throw Refusal.NotLeader(
+                $"{device.Path} was not added: this host stopped being SPM. Try again; the next SPM resumes where this one stopped.");
         }
         var result = await term.Worker.SubmitAsync($"add device {Path.GetFileName(device.Path)}", draft => Add(draft, made, device.Path));
         if (result is not PoolResult.Done done)
@@ -112,8 +114,9 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice)
     void RefuseUnfit(ILun device, VolumeGroup group)
     {
         var lun = term.Domain.Lun;
-        var why = device.SectorSize != lun.SectorSize ? $"it has sectors of {device.SectorSize} bytes, the domain has {lun.SectorSize}"
-            : group.PhysicalVolumes.Length >= DomainLimits.MaximumDevices ? $"the domain has {group.PhysicalVolumes.Length} devices, the most oVirt can use"
+        var why = device.SectorSize != lun.SectorSize ? $"it has {device.SectorSize}-byte sectors, but the domain uses {lun.SectorSize}"
+            : group.PhysicalVolumes.Length >= DomainLimits.MaximumDevices
+                ? $"the domain has {group.PhysicalVolumes.Length} devices, the maximum that oVirt supports"
             : null;
         if (why is not null)
         {
@@ -130,7 +133,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice)
         }
         if (DomainMetadata.TryParse(draft.Tags, out var before, out var where) is var error && error != DomainError.None)
         {
-            return new EditOutcome.Refused($"the domain's description in the tags is not valid: {Explanation.Of(error, where)}");
+            return new EditOutcome.Refused($"the domain metadata in the tags is not valid: {Explanation.Of(error, where)}");
         }
         var after = before! with { PhysicalVolumes = Described(before.PhysicalVolumes, draft.PhysicalVolumes, made, path) };
         if (after.Problem() is { } problem)

@@ -75,7 +75,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
     {
         if (options.Others.Count >= DomainLimits.MaximumDevices)
         {
-            throw Refusal.Invalid($"a domain has at most {DomainLimits.MaximumDevices} devices.");
+            throw Refusal.Invalid($"a domain can have at most {DomainLimits.MaximumDevices} devices.");
         }
         var replaced = options.Wipe ? (await lun.ReadGroupAsync()).Group : null;
         var prepared = new List<(ILun, NewPhysicalVolume)>();
@@ -84,11 +84,13 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
             var device = lun.Others.Open(path);
             if (path == lun.Path || prepared.Any(one => one.Item1.Path == path))
             {
-                throw Refusal.Invalid($"{path} is given twice.");
+                throw Refusal.Invalid($"{path} is specified twice.");
             }
             if (device.SectorSize != lun.SectorSize)
             {
-                throw Refusal.Conflict($"{path} has sectors of {device.SectorSize} bytes, {lun.Path} has {lun.SectorSize}: all devices of a domain need the same sector size.");
+                throw Refusal.Conflict(
+                    $"{path} has {device.SectorSize}-byte sectors, but {lun.Path} has {lun.SectorSize}: " +
+                    "all devices of a domain must have the same sector size.");
             }
             var label = await NewPhysicalVolume.ReadLabelAsync(device.Metadata);
             var wipe = options.Wipe && (label is null || replaced is not null && await IsOfAsync(replaced, device, label.PvUuid, options));
@@ -96,7 +98,10 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
                 device.Metadata, group, NewUuid(), options.ExtentSizeBytes, DomainLimits.MetadataAreaBytes, wipe);
             if (made is null)
             {
-                throw Refusal.Conflict($"{path}: {problem}. Nothing was written. Give another device{(label is null ? ", or --wipe if its data may be lost" : "; remove a device of another volume group there first (vgreduce, pvremove)")}.");
+                throw Refusal.Conflict(
+                    $"{path}: {problem}. Nothing was written. Specify another device" + (label is null
+                    ? ", or --wipe if its data is not needed."
+                    : "; remove a device from its current volume group first (vgreduce, pvremove)."));
             }
             prepared.Add((device, made));
         }
@@ -120,12 +125,15 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         {
             // With the wrong sector size no lease can be read: hosts at work would look like a domain that nobody can use.
             throw Refusal.Conflict(
-                $"{lun.Path}: nothing is wiped: the LUN holds domain {group.Name} with sectors of {made.BlockSize} bytes; read with {lun.SectorSize}, it does not show whether it is in use. Give --sector-size {made.BlockSize}, or remove it first.");
+                $"{lun.Path}: nothing was wiped: the LUN holds domain {group.Name} with {made.BlockSize}-byte sectors; with a sector " +
+                $"size of {lun.SectorSize}, it cannot be checked for use. " +
+                $"Specify --sector-size {made.BlockSize}, or remove the domain first.");
         }
         if (error == DomainError.WrongVersion)
         {
             throw Refusal.Conflict(
-                $"{lun.Path}: nothing is wiped: the LUN holds domain {group.Name} of oVirt, in a version that this program cannot read, so it is unknown whether hosts use it. Remove it in oVirt, or empty the LUN with wipefs.");
+                $"{lun.Path}: nothing was wiped: the LUN holds the oVirt domain {group.Name} in a version that this program cannot read, " +
+                "so it is unknown whether hosts use it. Remove it in oVirt, or erase the LUN with wipefs.");
         }
         StorageDomain there;
         try
@@ -137,7 +145,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         {
             return; // no domain that anybody could be serving
         }
-        await new DomainUse(there, clock).RefuseWhenUsedAsync("nothing is wiped", wait, CancellationToken.None);
+        await new DomainUse(there, clock).RefuseWhenUsedAsync("nothing was wiped", wait, CancellationToken.None);
     }
 
     void Check(DomainOptions options)
@@ -145,23 +153,26 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         if (lun.SizeBytes < DomainLimits.SmallestLunBytes)
         {
             throw Refusal.Conflict(
-                $"{lun.Path} has {SizeText.Format(lun.SizeBytes)}; a domain needs {SizeText.Format(DomainLimits.SmallestLunBytes)} at least. Give a larger LUN.");
+                $"{lun.Path} has {SizeText.Format(lun.SizeBytes)}; a domain needs at least " +
+                $"{SizeText.Format(DomainLimits.SmallestLunBytes)}. Use a larger LUN.");
         }
         if (options.IoTimeoutSeconds is < 1 or > 255 || options.WatchdogTimeoutSeconds is < 0 or > 3600)
         {
-            throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; 10 and 60 are usual.");
+            throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; typical values are 10 and 60.");
         }
         var extent = options.ExtentSizeBytes;
         if (extent < 1 << 20 || extent > 1L << 30 || (extent & (extent - 1)) != 0)
         {
-            throw Refusal.Invalid($"an extent size of {SizeText.Format(extent)} is not possible; use a power of two from 1M to 1G. oVirt uses 128M.");
+            throw Refusal.Invalid(
+                $"an extent size of {SizeText.Format(extent)} is not valid; use a power of two from 1M to 1G. oVirt uses 128M.");
         }
     }
 
     Refusal NotCreated(FormatOutcome outcome) => outcome switch
     {
         FormatOutcome.NotEmpty taken => Refusal.Conflict(
-            $"{lun.Path} is not empty: {string.Join(", ", taken.Found)}. Nothing was written. Give another LUN, or --wipe if its data may be lost."),
+            $"{lun.Path} is not empty: {string.Join(", ", taken.Found)}. Nothing was written. " +
+            "Specify another LUN, or --wipe if its data is not needed."),
         FormatOutcome.Refused refused => Refusal.Invalid($"{lun.Path}: {refused.Reason}"),
         _ => Refusal.Damaged($"{lun.Path}: {outcome}"),
     };

@@ -40,7 +40,9 @@ static class GuardSetting
     }
 
     static Refusal Hidden(string why) =>
-        Refusal.Conflict($"the guard was not turned on: {why}. Hosts of oVirt find a domain through lvm2 and would not find this one any more. Hide the LUN from lvm2 on each host instead: 'spm host setup'.");
+        Refusal.Conflict(
+            $"the guard was not turned on: {why}. oVirt hosts discover domains through lvm2 and would no longer find this one. " +
+            "Hide the LUN from lvm2 on each host instead: 'spm host setup'.");
 
     static async Task<string?> StrangerAsync(Func<Task<IReadOnlyList<HostHolder>>> strangers) => await strangers() is [var first, ..]
         ? $"{first.Name} is held by a program without a host record: oVirt, or a node that is just starting" : null;

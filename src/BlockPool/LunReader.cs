@@ -58,7 +58,7 @@ sealed class LunReader(ILun lun) : IStoragePool
 
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request.OnlyReads
         ? handlers.AnswerAsync(request, progress, stop)
-        : throw new InvalidOperationException("a reader takes no lease: what changes the pool goes through an offline pool");
+        : throw new InvalidOperationException("a reader acquires no lease: changes to the pool go through an offline pool");
 
     public Task<DomainView> ViewAsync() => ViewAsync(lun);
 
@@ -104,7 +104,9 @@ sealed class LunReader(ILun lun) : IStoragePool
             if (clock.GetElapsedTime(started) >= SettlingLimit)
             {
                 throw Refusal.Unavailable(
-                    $"{domain.Lun.Path}: a copy of the metadata is {stale.State.Describe()}, another one names {read.Group?.Version}: a commit has not ended. The next SPM completes or undoes it; try again when there is one ('spm status').");
+                    $"{domain.Lun.Path}: one copy of the metadata is {stale.State.Describe()}, while another has {read.Group?.Version}: " +
+                    "a commit has not completed. The next SPM will complete it or roll it back; " +
+                    "try again when there is an SPM ('spm status').");
             }
             await Task.Delay(SettlingPause, clock);
         }
@@ -164,7 +166,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         if (domain is not PoolDomain pool)
         {
             // R11: oVirt's hosts write no maps, so each that is in the domain may have any volume active.
-            var hosts = (await HostWatch.HeldAsync(domain)).Select(holder => $"{holder.Name}, perhaps").ToList();
+            var hosts = (await HostWatch.HeldAsync(domain)).Select(holder => $"{holder.Name}, possibly").ToList();
             return _ => hosts;
         }
         var table = await ActivationMaps.ReadAllAsync(pool);

@@ -12,7 +12,7 @@ abstract record PoolResult
         Done done => $"done in epoch {done.Epoch}",
         Refused refused => refused.Edit.ToString(),
         NotIssued not => $"nothing was written: {not.Why}",
-        Unknown unknown => $"whether it took effect is not known: {unknown.Why}",
+        Unknown unknown => $"it is unknown whether the change took effect: {unknown.Why}",
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 

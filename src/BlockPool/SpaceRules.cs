@@ -72,8 +72,9 @@ sealed class SpaceRules(VolumeTable volumes)
             {
                 underWay.Remove(volume);
                 throw Refusal.NoSpace(
-                    $"{what}: the volumes of this pool may grow to {SizeText.Format(now)}, with this change to {SizeText.Format(then.PromisedBytes)}; "
-                    + $"an over-commit of {then.Rules.OvercommitPercent} % of {SizeText.Format(then.SizeBytes)} allows {SizeText.Format(limit)}. Delete volumes, add a device, or raise it with 'spm domain set --overcommit'.");
+                    $"{what}: the volumes of this pool can grow to {SizeText.Format(now)}, or {SizeText.Format(then.PromisedBytes)} with " +
+                    $"this change; an over-commit of {then.Rules.OvercommitPercent} % of {SizeText.Format(then.SizeBytes)} allows " +
+                    $"{SizeText.Format(limit)}. Delete volumes, add a device, or raise the limit with 'spm domain set --overcommit'.");
             }
         }
         return promise;

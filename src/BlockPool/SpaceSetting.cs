@@ -19,6 +19,6 @@ static class SpaceSetting
         });
         return result is PoolResult.Done
             ? SpaceDescription.Describe(SpaceRules.Of(term.Volumes.View()))
-            : throw PoolRefusals.Of(result, "the rules were not changed", term.Volumes.Group);
+            : throw PoolRefusals.Of(result, "the space rules were not changed", term.Volumes.Group);
     }
 }

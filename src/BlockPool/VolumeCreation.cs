@@ -55,11 +55,13 @@ sealed class VolumeCreation(
     {
         if (request.Adopt is { } file)
         {
-            throw Refusal.Unsupported($"{file} is not adopted: volumes of a LUN are no files. 'spm volume import' copies its content.");
+            throw Refusal.Unsupported(
+                $"{file} cannot be adopted: volumes on a LUN are not files. Copy its content with 'spm volume import'.");
         }
         if (request is { Preallocate: true, Format: "cow" })
         {
-            throw Refusal.Unsupported("a cow volume on a LUN grows while it is written and is not preallocated. Give --format raw, which has all its space from the beginning.");
+            throw Refusal.Unsupported(
+                "a cow volume on a LUN grows on demand and cannot be preallocated. Use --format raw, which allocates all space up front.");
         }
     }
 
@@ -70,7 +72,7 @@ sealed class VolumeCreation(
         var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
         return AloneAsync(wanted, () => term.Volumes.Find(wanted.Uuid) is null
             ? CreateAsync(wanted, arrival, null, new Filling(new Progress<double>(), stop))
-            : throw Refusal.Conflict($"volume {wanted.Uuid} exists in this domain already; it was not changed."));
+            : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed."));
     }
 
     async Task<VolumeInfo> AloneAsync(VolumeSpec wanted, Func<Task<VolumeInfo>> create)
@@ -112,7 +114,7 @@ sealed class VolumeCreation(
         if (there.Tags.Removal != RemovalMark.None)
         {
             // "It is there already" would be the acknowledgement of a volume that is gone a moment later.
-            throw Refusal.Conflict($"volume {wanted.Uuid} exists and is being deleted; try again when that is done.");
+            throw Refusal.Conflict($"volume {wanted.Uuid} exists and is being deleted; try again when the deletion has finished.");
         }
         return wanted.Accept(there, isCopy);
     }
@@ -123,7 +125,7 @@ sealed class VolumeCreation(
         origin.Recheck(work);
         if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })
         {
-            ImageWork.RefuseOverfull(parent, "does not become a parent", slot => slot with { Role = VolumeRole.Internal });
+            ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
         using var promised = term.Space.Promise(
             wanted.Uuid, wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes), wanted.Parent, $"volume {wanted.Name} was not created");
@@ -333,7 +335,7 @@ sealed class VolumeCreation(
             new JournalRecord.Ended(operation.Operation, OperationOutcome.Done));
         if (result is not PoolResult.Done)
         {
-            throw PoolRefusals.Of(result, $"the creation of volume {wanted.Name} did not end", term.Volumes.Group);
+            throw PoolRefusals.Of(result, $"the creation of volume {wanted.Name} did not complete", term.Volumes.Group);
         }
     }
 
@@ -342,7 +344,9 @@ sealed class VolumeCreation(
     {
         if (!term.Fence.MayWrite())
         {
-            throw Refusal.NotLeader($"volume {wanted.Name} was not created: {term.Fence.ClosedBecause ?? "the deadline passed"}. What exists of it is marked as incomplete; try again.");
+            throw Refusal.NotLeader(
+                $"volume {wanted.Name} was not created: {term.Fence.ClosedBecause ?? "the deadline passed"}. " +
+                "The partial volume is marked as incomplete; try again.");
         }
     }
 

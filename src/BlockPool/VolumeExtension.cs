@@ -27,7 +27,9 @@ sealed class VolumeExtension(
         if (request.Epoch > term.Fence.Epoch)
         {
             // The asking host has seen a newer SPM than this one: whatever this one commits must not reach a guest.
-            throw Refusal.NotLeader($"host {request.HostId} has seen epoch {request.Epoch}, this SPM has epoch {term.Fence.Epoch}: ask the newer SPM.");
+            throw Refusal.NotLeader(
+                $"host {request.HostId} has seen epoch {request.Epoch}, but this SPM has epoch {term.Fence.Epoch}: " +
+                "send the request to the newer SPM.");
         }
         var volume = term.Volumes.Find(request.Volume);
         var extent = term.Volumes.Group.ExtentSizeBytes;
@@ -39,7 +41,9 @@ sealed class VolumeExtension(
         // Only the host that has it active can load the new extents into the live table, and the SPM sends hosts no messages.
         if (request.HostId is null && await writerOf(volume, Nobody) is { } writer)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is active for writing on {writer}; extend it on that node, which then also gives the space to its guest.");
+            throw Refusal.Conflict(
+                $"volume {volume.Name} is active for writing on {writer}; " +
+                "extend it on that node, which also makes the space available to its guest.");
         }
         // Extents that its host cannot reach would hold up its guest. A new device is the emptiest, so they would be given first.
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
@@ -57,25 +61,28 @@ sealed class VolumeExtension(
     {
         if (size <= 0)
         {
-            throw Refusal.Invalid($"a size of {size} bytes is not possible; give the size that the volume needs at least.");
+            throw Refusal.Invalid($"a size of {size} bytes is not valid; specify the minimum size that the volume needs.");
         }
         if (!volume.IsUsable || volume.Slot is not { } slot)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not extended: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
+            throw Refusal.Conflict($"volume {volume.Name} cannot be extended: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
         if (slot.Format == VolumeFormat.Raw && volume.Has(VolumeProblemKind.SizeMismatch))
         {
             // Up to its capacity it counts as written: extents given to it there would show what somebody else left in them.
-            throw Refusal.Conflict($"volume {volume.Name} is not extended: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
+            throw Refusal.Conflict($"volume {volume.Name} cannot be extended: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
         if (slot.Format == VolumeFormat.Cow && DomainView.MaximumBytes(volume, extent) is var maximum && size > maximum)
         {
             throw Refusal.Invalid(
-                $"volume {volume.Name} can use at most {SizeText.Format(maximum)} (its virtual size and a tenth for qcow2's tables), not {SizeText.Format(size)}. Give a smaller size.");
+                $"volume {volume.Name} can use at most {SizeText.Format(maximum)} (its virtual size plus a tenth for qcow2 metadata), " +
+                $"not {SizeText.Format(size)}. Specify a smaller size.");
         }
         if (slot.Format == VolumeFormat.Raw && CowSizes.RawBytes(size, extent) > Volumes.Domain.DomainLimits.LargestDiskBytes)
         {
-            throw Refusal.Invalid($"{SizeText.Format(size)} is more than the {SizeText.Format(Volumes.Domain.DomainLimits.LargestDiskBytes)} a disk may have.");
+            throw Refusal.Invalid(
+                $"{SizeText.Format(size)} exceeds the maximum disk size of " +
+                $"{SizeText.Format(Volumes.Domain.DomainLimits.LargestDiskBytes)}.");
         }
         return slot;
     }
@@ -131,7 +138,7 @@ sealed class VolumeExtension(
         var slot = Check(volume, after, extent);
         if (volume.Tags.Slot != number)
         {
-            throw Refusal.Conflict($"volume {volume.Name} was deleted and created again meanwhile; try again.");
+            throw Refusal.Conflict($"volume {volume.Name} was deleted and recreated in the meantime; try again.");
         }
         var before = CowSizes.RawBytes(slot.CapacityBytes, extent);
         if (after <= before)
@@ -141,7 +148,7 @@ sealed class VolumeExtension(
         }
         try
         {
-            ImageWork.RefuseOverfull(volume, "is not extended", now => now with { CapacityBytes = after });
+            ImageWork.RefuseOverfull(volume, "cannot be extended", now => now with { CapacityBytes = after });
         }
         catch (Refusal)
         {
@@ -180,7 +187,9 @@ sealed class VolumeExtension(
         catch (Refusal failed) when (failed.Code == RefusalCode.NotLeader)
         {
             // R24: bytes were issued; the next SPM goes on.
-            throw Refusal.Unknown($"volume {volume.Name} has its new extents, but this host stopped being SPM while they were zeroed. The next SPM completes this. Trying again is harmless.");
+            throw Refusal.Unknown(
+                $"volume {volume.Name} has its new extents, but this host stopped being SPM while they were being zeroed. " +
+                "The next SPM will complete the extension. It is safe to retry.");
         }
         // R13: between commits the fence is asked before every write to the special volumes, too.
         // What was written there meanwhile, another name for one, stays.
@@ -190,7 +199,9 @@ sealed class VolumeExtension(
         return term.Fence.MayWrite()
             ? reply
             // R1: read after the last write returned.
-            : throw Refusal.Unknown($"volume {volume.Name} has its new extents, but the deadline passed while its capacity was written. Try again: that is harmless.");
+            : throw Refusal.Unknown(
+                $"volume {volume.Name} has its new extents, but the deadline passed while its capacity was being written. " +
+                "It is safe to retry.");
     }
 
     /// <summary>A merge or a move can wait, so it leaves the reserve to guests.</summary>
@@ -241,7 +252,7 @@ sealed class VolumeExtension(
 
     static ExtendVolumeReply Reply(string name, PoolResult.Done done, long maximum)
     {
-        var lv = done.Group.Find(name) ?? throw Refusal.NotFound($"volume {name} was deleted meanwhile.");
+        var lv = done.Group.Find(name) ?? throw Refusal.NotFound($"volume {name} was deleted in the meantime.");
         return new ExtendVolumeReply(name, lv.SizeBytes, maximum, done.Epoch, done.Group.Seqno, Segments(done.Group, lv));
     }
 

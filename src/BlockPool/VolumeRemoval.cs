@@ -120,11 +120,11 @@ sealed class VolumeRemoval(
     {
         if (volume.Uuid == Guid.Empty)
         {
-            throw Refusal.Conflict($"'{volume.Name}' is not a virtual disk of this domain (its name is not a uuid); it is not deleted.");
+            throw Refusal.Conflict($"'{volume.Name}' is not a virtual disk of this domain (its name is not a uuid) and cannot be deleted.");
         }
         if (view.Volumes.FirstOrDefault(v => v.Parent == volume.Uuid) is { } child)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is the parent of {child.Name}; delete that one first.");
+            throw Refusal.Conflict($"volume {volume.Name} is the parent of {child.Name}; delete that volume first.");
         }
     }
 
@@ -151,7 +151,9 @@ sealed class VolumeRemoval(
         var users = (await maps.ReadAllAsync()).UsersOf(slot);
         if (users.Count > 0)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not deleted: {string.Join(", ", await Task.WhenAll(users.Select(SayAsync)))}. Deactivate it there first.");
+            throw Refusal.Conflict(
+                $"volume {volume.Name} cannot be deleted: {string.Join(", ", await Task.WhenAll(users.Select(SayAsync)))}. " +
+                "Deactivate it there first.");
         }
     }
 
@@ -293,7 +295,7 @@ sealed class VolumeRemoval(
         var result = await term.Worker.SubmitAsync(
             $"remove {volumes[0].Name}",
             draft => Together(draft, volumes, (on, volume) => on.Find(volume.Name) is { } now && VolumeTags.Parse(now.Tags, out _).Removal == RemovalMark.None
-                ? new EditOutcome.Refused("its deletion mark was removed meanwhile")
+                ? new EditOutcome.Refused("its deletion mark was removed in the meantime")
                 : on.Remove(volume.Name)),
             volumes.SelectMany(volume => Endings(volume, null)));
         if (result is not PoolResult.Done)
@@ -309,7 +311,7 @@ sealed class VolumeRemoval(
         var result = await term.Worker.SubmitAsync(
             $"{what} {volumes[0].Name}",
             draft => Together(draft, volumes, (on, volume) => on.Find(volume.Name) is { } now && !now.Tags.ToHashSet().IsSupersetOf(changes[volume].Before)
-                ? new EditOutcome.Refused("its tags changed meanwhile")
+                ? new EditOutcome.Refused("its tags changed in the meantime")
                 : on.ReplaceTags(volume.Name, changes[volume].Before, changes[volume].After)),
             records);
         if (result is not PoolResult.Done)
@@ -338,6 +340,6 @@ sealed class VolumeRemoval(
     /// </code>A creation that was asked for again may also have put a new LV under this name.</remarks>
     static EditOutcome? ChangedSince(VolumeGroupDraft draft, VolumeInfo volume, LvmUuid? id) =>
         draft.Find(volume.Name) is { } now && VolumeTags.Parse(now.Tags, out _) is var tags && (now.Uuid != id || tags.Slot != volume.Tags.Slot || tags.IsUsable)
-            ? new EditOutcome.Refused("its creation ended or began again meanwhile; try again")
+            ? new EditOutcome.Refused("its creation completed or restarted in the meantime; try again")
             : null;
 }

@@ -76,7 +76,8 @@ sealed class VolumeTable
             var taken = VolumeCatalogue.TakenSlots(Group.LogicalVolumes.Select(DomainView.Facts)).Concat(reserved);
             var slot = SlotGeometry.FirstFree(taken)
                 ?? throw Refusal.NoSpace(
-                    $"the domain has {SlotGeometry.MaximumVolumes} volumes, the most that its volume 'leases' has room for. Delete some, or use another domain.");
+                    $"the domain has {SlotGeometry.MaximumVolumes} volumes, the maximum that its volume 'leases' has room for. " +
+                    "Delete some, or use another domain.");
             reserved.Add(slot);
             return slot;
         }
@@ -121,7 +122,8 @@ sealed class VolumeTable
         try
         {
             await ReadSlotAsync(slot);
-            var now = slots[slot].Slot ?? throw Refusal.Conflict($"slot {slot} of volume {volume} is not valid any more; 'spm domain check --lun' shows why.");
+            var now = slots[slot].Slot ?? throw Refusal.Conflict(
+                $"slot {slot} of volume {volume} is no longer valid; 'spm domain check --lun' shows why.");
             await new SlotStore(area, domain.Uuid).WriteAsync(slot, volume, change(now));
             await ReadSlotAsync(slot);
         }

@@ -18,7 +18,7 @@ interface IVolumeImager
         string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null);
 
     /// <summary>The tools that work on what is in an image already.</summary>
-    IImageTool Content => throw Refusal.Unavailable("this program has no tools for the content of images.");
+    IImageTool Content => throw Refusal.Unavailable("this program has no tools for processing image content.");
 
     /// <summary>The tools that bring contents in and out.</summary>
     IImageTransfer Transfer => throw Refusal.Unavailable("this program has no tools for images outside the pool.");

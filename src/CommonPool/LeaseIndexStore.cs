@@ -34,9 +34,12 @@ static class LeaseIndexStore
     public static string Explain(XleasesError error) => error switch
     {
         XleasesError.Empty => "the volume 'xleases' has no index; create it from the existing leases with 'spm lease rebuild-index'",
-        XleasesError.Updating => "rewriting the index did not end; create it again from the existing leases with 'spm lease rebuild-index'",
-        XleasesError.WrongVersion => "the index has a version this program does not know; use the program that wrote it",
-        XleasesError.WrongLockspace => "the index belongs to another domain: the LUN was copied, or the storage wrote to the wrong place; create it again with 'spm lease rebuild-index'",
-        _ => $"the index is damaged ({error}); create it again from the existing leases with 'spm lease rebuild-index'",
+        XleasesError.Updating =>
+            "a rewrite of the index did not complete; recreate it from the existing leases with 'spm lease rebuild-index'",
+        XleasesError.WrongVersion => "the index has an unsupported version; use the program that wrote it",
+        XleasesError.WrongLockspace =>
+            "the index belongs to another domain: the LUN was copied, or the storage misdirected a write; " +
+            "recreate it with 'spm lease rebuild-index'",
+        _ => $"the index is damaged ({error}); recreate it from the existing leases with 'spm lease rebuild-index'",
     };
 }

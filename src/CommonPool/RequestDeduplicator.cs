@@ -29,7 +29,9 @@ sealed class RequestDeduplicator(OperationJournal journal)
         }
         if (!RequestId.TryParse(text, out var id))
         {
-            throw Refusal.Invalid("the request's id is malformed: HOST.LIFE.NUMBER is expected, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. Leave it out, or correct the caller.");
+            throw Refusal.Invalid(
+                "the request id is malformed: expected HOST.LIFE.NUMBER, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. " +
+                "Omit it, or fix the client.");
         }
         Task<T> mine;
         lock (gate)
@@ -60,11 +62,13 @@ sealed class RequestDeduplicator(OperationJournal journal)
                 { Answer: { } answer } when !IsKind(answer.Kind, kind) => throw OtherKind(id),
                 { Answer: { Outcome: OperationOutcome.Done } done } => await again(done.Volume),
                 { Answer: not null } => throw Refusal.Conflict(
-                    $"request {id} did not happen: its SPM ended while it ran, and it was undone completely. Try again with a new id."),
+                    $"request {id} had no effect: its SPM stopped while it was running, and it was fully rolled back. " +
+                    "Try again with a new id."),
                 { IsOpen: true } => throw Refusal.Unavailable(
-                    $"request {id} was running when its SPM ended, and the current SPM is completing or undoing it. Try again in a few seconds; 'spm journal show' shows what it waits for."),
+                    $"request {id} was running when its SPM stopped, and the current SPM is completing it or rolling it back. " +
+                    "Try again in a few seconds; 'spm journal show' shows what it is waiting for."),
                 { IsForgotten: true } => throw Refusal.Conflict(
-                    $"request {id} is too old: its outcome is not stored any more. Check the volume, then use a new id."),
+                    $"request {id} is too old: its outcome is no longer stored. Check the volume, then use a new id."),
                 _ => await act(id),
             };
         }
@@ -98,5 +102,5 @@ sealed class RequestDeduplicator(OperationJournal journal)
     static bool IsKind(OperationKind done, OperationKind asked) =>
         done == asked || (done, asked) is (OperationKind.ExtendRaw, OperationKind.Extend) or (OperationKind.RemoveWiped, OperationKind.Remove);
 
-    static Refusal OtherKind(RequestId id) => Refusal.Invalid($"request id {id} was used for another request before. Use a new id.");
+    static Refusal OtherKind(RequestId id) => Refusal.Invalid($"request id {id} was already used for another request. Use a new id.");
 }

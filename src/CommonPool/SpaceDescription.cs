@@ -29,12 +29,12 @@ static class SpaceDescription
         {
             if (value < least || value > most)
             {
-                throw Refusal.Invalid($"{what} of {value} is not possible; {least} to {most} are.");
+                throw Refusal.Invalid($"{what} of {value} is out of range; use {least} to {most}.");
             }
         }
         if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null, RefusesShortPrefixes: null })
         {
-            throw Refusal.Invalid("nothing to change was given. Add --overcommit, --reserve, --warn or --short-prefixes.");
+            throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn or --short-prefixes.");
         }
         Between(request.OvercommitPercent, 0, SpaceTags.MostOvercommitPercent, "an over-commit percentage");
         Between(request.ReservePercent, 0, SpaceTags.MostReservePercent, "a reserve percentage");

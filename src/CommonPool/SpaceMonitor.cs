@@ -37,7 +37,8 @@ sealed class SpaceMonitor(TimeProvider clock, ILogger log)
         }
         else if (step.Now.Level < step.Before)
         {
-            Tell(LogLevel.Information, $"enough again: {SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free");
+            Tell(LogLevel.Information,
+                $"free space has recovered: {SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free");
         }
     }
 
@@ -50,17 +51,22 @@ sealed class SpaceMonitor(TimeProvider clock, ILogger log)
     /// <summary>For people; null while there is nothing to warn of.</summary>
     public static string? Warning(PoolSpace space, SpaceWatch watch) => watch.Level == SpaceLevel.Ample ? null : Say(space, watch);
 
-    static string Elsewhere(PoolSpace space) => space.UnseenBytes == 0 ? "" : $" ({SizeText.Format(space.UnseenBytes)} more on devices that this host does not see)";
+    static string Elsewhere(PoolSpace space) => space.UnseenBytes == 0 ? ""
+        : $" ({SizeText.Format(space.UnseenBytes)} more on devices that this host cannot see)";
 
     static string Say(PoolSpace space, SpaceWatch watch)
     {
         var free = $"{SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free{Elsewhere(space)}";
         return watch.Level switch
         {
-            SpaceLevel.Full => $"the pool is full{Elsewhere(space)}: guests that need space pause. Delete volumes or make the pool larger",
-            SpaceLevel.Reserve => $"{free}, kept for running guests: new volumes are refused. Delete volumes or make the pool larger",
-            SpaceLevel.Soon when watch.TimeToFull(space) is { } left => $"{free}, enough for about {left.TotalMinutes:0} minutes at {SizeText.Format((long)watch.BytesPerSecond)} a second. Delete volumes or make the pool larger",
-            _ => $"{free}: more than {space.Rules.WarnPercent} % of the pool is allocated, or it soon will be. Delete volumes or make the pool larger",
+            SpaceLevel.Full => $"the pool is full{Elsewhere(space)}: guests that need space will pause. Delete volumes or enlarge the pool",
+            SpaceLevel.Reserve => $"{free}, reserved for running guests: new volumes are refused. Delete volumes or enlarge the pool",
+            SpaceLevel.Soon when watch.TimeToFull(space) is { } left =>
+                $"{free}, enough for about {left.TotalMinutes:0} minutes at {SizeText.Format((long)watch.BytesPerSecond)} per second. " +
+                "Delete volumes or enlarge the pool",
+            _ =>
+                $"{free}: more than {space.Rules.WarnPercent} % of the pool is allocated, or soon will be. " +
+                "Delete volumes or enlarge the pool",
         };
     }
 }

@@ -25,6 +25,7 @@ readonly record struct SuperblockReading(Superblock Superblock, RecordError Firs
             error = Superblock.TryParse(sector, domain, out superblock) == RecordError.None ? RecordError.None : error;
         }
         return error == RecordError.None ? new(superblock!, first) : throw Refusal.Damaged(
-            $"{path}: sector 0 of the volume 'spm' is not valid: {Explanation.Of(error)} ({error}), and the second superblock cannot replace it. See 'spm domain check --lun', and use the version of spm that created this domain.");
+            $"{path}: sector 0 of the volume 'spm' is not valid: {Explanation.Of(error)} ({error}), and the backup superblock cannot " +
+            "replace it. See 'spm domain check --lun', and use the version of spm that created this domain.");
     }
 }

@@ -19,6 +19,8 @@ static class TaskRecall
     {
         var reply = new TaskReply($"{id}", answer.Kind.ToString().ToLowerInvariant(), $"{answer.Volume}", "done", 1, CanCancel: false);
         return answer.Outcome == OperationOutcome.Done ? reply with { Result = there }
-            : reply with { State = "failed", Progress = 0, Error = "its SPM ended while it ran, and it was undone completely. Try again with a new id.", Code = nameof(RefusalCode.Conflict) };
+            : reply with { State = "failed", Progress = 0, Error =
+                "its SPM stopped while it was running, and it was fully rolled back. " +
+                "Try again with a new id.", Code = nameof(RefusalCode.Conflict) };
     }
 }

@@ -29,11 +29,15 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     {
         if (!Guid.TryParse(request.Volume, out var uuid) || uuid == Guid.Empty)
         {
-            throw Refusal.Invalid($"'{Shown(request.Volume)}' is not a uuid. The caller chooses the uuid, so that a repeated request creates one volume only.");
+            throw Refusal.Invalid(
+                $"'{Shown(request.Volume)}' is not a uuid. The client chooses the uuid, so that a repeated request creates only one " +
+                "volume.");
         }
         if (request.Now)
         {
-            throw Refusal.Unsupported("--now is for volumes from templates that live elsewhere, in a domain of thin volumes. Here a template is there already: leave it out.");
+            throw Refusal.Unsupported(
+                "--now applies to volumes created from remote templates in a domain of thin volumes. " +
+                "Templates in this domain are already present: omit --now.");
         }
         if (request.Image is not null && !Guid.TryParse(request.Image, out _))
         {
@@ -42,13 +46,14 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         if (request.VirtualSizeBytes <= 0 || request.VirtualSizeBytes > DomainLimits.LargestDiskBytes)
         {
             throw Refusal.Invalid(
-                $"a virtual size of {request.VirtualSizeBytes} bytes is not possible; 1 byte to {SizeText.Format(DomainLimits.LargestDiskBytes)} are.");
+                $"a virtual size of {request.VirtualSizeBytes} bytes is out of range; " +
+                $"use 1 byte to {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
         }
         var format = request.Format switch
         {
             "cow" => VolumeFormat.Cow,
             "raw" => VolumeFormat.Raw,
-            _ => throw Refusal.Invalid($"format '{Shown(request.Format)}' is unknown; 'cow' (thin qcow2) and 'raw' (preallocated) are possible."),
+            _ => throw Refusal.Invalid($"format '{Shown(request.Format)}' is unknown; use 'cow' (thin qcow2) or 'raw' (preallocated)."),
         };
         var wanted = new VolumeSpec(
             uuid,
@@ -69,9 +74,10 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
     /// <exception cref="Refusal">It is another one.</exception>
     public VolumeInfo Accept(VolumeInfo there, bool isCopy) =>
-        !isCopy ? throw Refusal.Conflict($"volume {Uuid} exists already; its content was not compared with the new one. Delete it first, or choose another uuid.")
+        !isCopy ? throw Refusal.Conflict(
+            $"volume {Uuid} already exists; its content was not compared with the new content. Delete it first, or choose another uuid.")
         : there.Slot is { } slot && slot.Format == Format && slot.CapacityBytes == CapacityBytes && slot.Parent == Parent ? there
-        : throw Refusal.Conflict($"volume {Uuid} exists already, with another size, format or parent. Choose another uuid.");
+        : throw Refusal.Conflict($"volume {Uuid} already exists with a different size, format or parent. Choose another uuid.");
 
     /// <summary>What its slot will say.</summary>
     public VolumeSlot Slot(Guid domain, DateTimeOffset now) => Amend is null ? PlainSlot(domain, now) : Amend(PlainSlot(domain, now));
@@ -95,17 +101,20 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     {
         if (string.IsNullOrWhiteSpace(alias) || alias != alias.Trim() || alias.Any(char.IsControl))
         {
-            throw Refusal.Invalid($"alias '{Shown(alias)}' is not possible: an alias is one line, not empty, and does not begin or end with a space. Choose another one, or none.");
+            throw Refusal.Invalid(
+                $"alias '{Shown(alias)}' is not valid: an alias must be one non-empty line with no leading or trailing space. " +
+                "Choose another alias, or omit it.");
         }
         if (alias is "." or "..")
         {
             // A URL cannot have it as a segment of its path.
-            throw Refusal.Invalid($"alias '{alias}' is not possible: it cannot be used in requests. Choose another one.");
+            throw Refusal.Invalid($"alias '{alias}' is not valid: it cannot be used in requests. Choose another one.");
         }
         if ((slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
         {
             throw Refusal.Invalid(
-                $"alias '{Shown(alias)}' of {alias.Length} characters does not fit the volume's slot ({OvirtSpm.Volumes.Explanation.Of(error, "")}). Choose a shorter one.");
+                $"alias '{Shown(alias)}' of {alias.Length} characters does not fit in the volume's slot " +
+                $"({OvirtSpm.Volumes.Explanation.Of(error, "")}). Choose a shorter one.");
         }
         if (DiskAlias.Of(DiskAlias.Describe(alias)) != alias)
         {

@@ -32,8 +32,9 @@ static class VolumeWarnings
             }
             if (chain.All(layer => layer.Mark is null) && chain.FirstOrDefault(layer => layer.Tags.PartOf is not null) is { } half)
             {
-                warnings.Add($"snapshot '{SnapshotLabel.NameOf(half)}' of disk '{name}' is half merged, and cannot be used. "
-                    + "The disk is intact; 'spm snapshot delete' completes the merge");
+                warnings.Add(
+                    $"snapshot '{SnapshotLabel.NameOf(half)}' of disk '{name}' is half merged and cannot be used. The disk is intact; " +
+                    "'spm snapshot delete' completes the merge");
             }
         }
         return warnings;

@@ -10,14 +10,15 @@ internal static class AreaFit
     {
         if (geometry.SectorSize == 0)
         {
-            throw new ArgumentException("no geometry was given; make one with LeaseGeometry.For", nameof(geometry));
+            throw new ArgumentException("no geometry was specified; create one with LeaseGeometry.For", nameof(geometry));
         }
 
         if (geometry.SectorSize % area.SectorSize != 0)
         {
             // Commits are single sectors: a 512-byte record on a 4096-byte device would be a read-modify-write of its neighbours.
-            throw new ArgumentException($"the device writes sectors of {area.SectorSize} bytes, the lease area is made for "
-                + $"{geometry.SectorSize}; use the geometry of the device", nameof(geometry));
+            throw new ArgumentException(
+                $"the device has {area.SectorSize}-byte sectors, but the lease area was formatted for {geometry.SectorSize}; " +
+                "use the geometry of the device", nameof(geometry));
         }
 
         if (offsetBytes < 0 || offsetBytes % geometry.AlignBytes != 0)
@@ -28,8 +29,9 @@ internal static class AreaFit
 
         if (offsetBytes > area.SizeBytes - geometry.AlignBytes)
         {
-            throw new ArgumentException($"the lease area needs {geometry.AlignBytes} bytes at byte {offsetBytes}, "
-                + $"but the range ends at {area.SizeBytes}; make it larger", nameof(area));
+            throw new ArgumentException(
+                $"the lease area needs {geometry.AlignBytes} bytes at byte {offsetBytes}, but the range ends at {area.SizeBytes}; " +
+                "enlarge it", nameof(area));
         }
     }
 }

@@ -10,7 +10,7 @@ public sealed partial class LeaseKeeper
     private sealed class Renewal(LeaseKeeper keeper, LookPlan plan)
     {
         private bool lastWriteSucceeded = true;
-        private string lastFailure = "no renewal was tried";
+        private string lastFailure = "no renewal was attempted";
 
         public async Task<LeaseLost> RunAsync(CancellationToken stop)
         {
@@ -24,7 +24,7 @@ public sealed partial class LeaseKeeper
                 }
                 catch (OperationCanceledException)
                 {
-                    return new LeaseLost(LeaseLostReason.Stopped, "renewing was stopped by its caller");
+                    return new LeaseLost(LeaseLostReason.Stopped, "renewal was stopped by the caller");
                 }
 
                 // Before the renewal is issued and again before it counts: a host that slept past its deadline could otherwise renew
@@ -77,7 +77,7 @@ public sealed partial class LeaseKeeper
             marginBefore = keeper.Deadline.Margin;
             if (marginBefore <= TimeSpan.Zero)
             {
-                lastFailure = failed ?? "the write of the renewal returned too late to count";
+                lastFailure = failed ?? "the renewal write completed too late to count";
                 return (Expired(), null);
             }
 
@@ -117,7 +117,7 @@ public sealed partial class LeaseKeeper
         }
 
         private LeaseLost Expired() => new(LeaseLostReason.Expired,
-            $"host id {keeper.hostId} was not renewed within {keeper.timing.Expiry.TotalSeconds:0} s ({lastFailure}); "
-            + "check the paths to the storage, and whether this machine was asleep");
+            $"host id {keeper.hostId} was not renewed within {keeper.timing.Expiry.TotalSeconds:0} s ({lastFailure}); " +
+            "check the paths to the storage, and whether this host was suspended");
     }
 }

@@ -87,7 +87,8 @@ public sealed partial class LeaseKeeper
         if (!await io.WithinAsync(outstanding.WhenNone(), timing.IoTimeout))
         {
             // R8: an old write of ours could land on top of the new record, or of a vote of the new life, and undo it.
-            return new JoinOutcome.IoFailed($"host id {hostId} cannot be joined: a write that this host issued earlier has not returned; check the paths to the storage");
+            return new JoinOutcome.IoFailed(
+                $"host id {hostId} cannot be joined: an earlier write by this host is still in flight; check the paths to the storage");
         }
 
         var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsFormerLife);
@@ -204,7 +205,7 @@ public sealed partial class LeaseKeeper
     {
         if (Volatile.Read(ref running) == 1)
         {
-            throw new InvalidOperationException("stop the renewal loop before leaving: its next write would take the host id back");
+            throw new InvalidOperationException("stop the renewal loop before leaving: its next write would reacquire the host id");
         }
 
         // Closed first: whoever asks from now on is told no, so the count of writes can only fall.
@@ -213,24 +214,25 @@ public sealed partial class LeaseKeeper
         written = null;
         if (record is null)
         {
-            return new LeaveOutcome.LeftToExpire($"this host does not hold host id {hostId} any more");
+            return new LeaveOutcome.LeftToExpire($"this host no longer holds host id {hostId}");
         }
 
         await io.WithinAsync(outstanding.WhenNone(), timing.IoTimeout);
         if (outstanding.Any)
         {
-            return new LeaveOutcome.LeftToExpire($"host id {hostId}: a write has not returned within {timing.IoTimeout.TotalSeconds:0} s; "
-                + "no other host may take over before it does");
+            return new LeaveOutcome.LeftToExpire(
+                $"host id {hostId}: a write has not completed within {timing.IoTimeout.TotalSeconds:0} s; " +
+                "no other host may take over until it does");
         }
 
         if (clock.Now >= expiresAt)
         {
-            return new LeaveOutcome.LeftToExpire($"host id {hostId} expired before it could be given back");
+            return new LeaveOutcome.LeftToExpire($"host id {hostId} expired before it could be released");
         }
 
         lastWrite = io.Write(geometry.HostIdOffset(hostId), Sector(record with { Timestamp = 0 }));
         return await lastWrite.WithinAsync(timing.IoTimeout) is { } failure
-            ? new LeaveOutcome.LeftToExpire($"host id {hostId} could not be given back: {failure}")
+            ? new LeaveOutcome.LeftToExpire($"host id {hostId} could not be released: {failure}")
             : new LeaveOutcome.Left();
     }
 

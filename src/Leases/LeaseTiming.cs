@@ -20,13 +20,14 @@ public sealed record LeaseTiming
     {
         if (IoTimeout.Ticks % TimeSpan.TicksPerSecond != 0 || IoTimeout < TimeSpan.FromSeconds(1) || IoTimeout > TimeSpan.FromSeconds(255))
         {
-            throw new ArgumentOutOfRangeException(nameof(IoTimeout), IoTimeout, "the io timeout must be 1 to 255 whole seconds; 10 is usual");
+            throw new ArgumentOutOfRangeException(nameof(IoTimeout), IoTimeout,
+                "the io timeout must be 1 to 255 whole seconds; 10 is typical");
         }
 
         if (WatchdogTimeout.Ticks % TimeSpan.TicksPerSecond != 0 || WatchdogTimeout < TimeSpan.Zero || WatchdogTimeout > TimeSpan.FromHours(1))
         {
             throw new ArgumentOutOfRangeException(nameof(WatchdogTimeout), WatchdogTimeout,
-                "the watchdog timeout must be 0 to 3600 whole seconds; 60 is usual, 0 means there is none");
+                "the watchdog timeout must be 0 to 3600 whole seconds; 60 is typical, 0 means no watchdog");
         }
 
         this.IoTimeout = IoTimeout;

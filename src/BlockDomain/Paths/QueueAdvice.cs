@@ -14,13 +14,18 @@ static class QueueAdvice
     public static string? For(string map, QueueLimit limit, LeaseTiming timing) => limit switch
     {
         QueueLimit.Forever =>
-            $"{map} queues I/O for ever when it has no path: requests wait longer than the lease lasts ({timing.Expiry.TotalSeconds:0} s) and reach the storage when a path comes back, and the processes that issued them cannot be ended. {Cure(timing)}",
+            $"{map} queues I/O indefinitely when it has no path: requests outlast the lease ({timing.Expiry.TotalSeconds:0} s) and reach " +
+            $"the storage when a path returns, and the processes that issued them cannot be killed. {Cure(timing)}",
         QueueLimit.For { Time: var time } when time > timing.Expiry =>
-            $"{map} queues I/O for {time.TotalSeconds:0} s when it has no path, longer than the lease lasts ({timing.Expiry.TotalSeconds:0} s): a waiting write may then reach the storage when another host is SPM. {Cure(timing)}",
+            $"{map} queues I/O for {time.TotalSeconds:0} s when it has no path, longer than the lease lasts " +
+            $"({timing.Expiry.TotalSeconds:0} s): a queued write may then reach the storage after another host has become SPM. " +
+            $"{Cure(timing)}",
         QueueLimit.For { Time: var time } when time < timing.Expiry / 2 =>
-            $"{map} queues I/O for only {time.TotalSeconds:0} s when it has no path: an outage shorter than the lease ({timing.Expiry.TotalSeconds:0} s) already pauses guests and ends the SPM role. {Cure(timing)}",
+            $"{map} queues I/O for only {time.TotalSeconds:0} s when it has no path: even an outage shorter than the lease " +
+            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Cure(timing)}",
         QueueLimit.None =>
-            $"{map} fails I/O at once when it has no path: an outage shorter than the lease ({timing.Expiry.TotalSeconds:0} s) already pauses guests and ends the SPM role. {Cure(timing)}",
+            $"{map} fails I/O immediately when it has no path: even an outage shorter than the lease ({timing.Expiry.TotalSeconds:0} s) " +
+            $"pauses guests and costs this host the SPM role. {Cure(timing)}",
         _ => null,
     };
 

@@ -40,7 +40,7 @@ abstract record QueueLimit
                     : new Unknown("multipathd's configuration has no polling_interval");
             default:
                 // "12 sec": what is left while there is no path.
-                return new Unknown($"multipathd says '{queueing}'");
+                return new Unknown($"multipathd reports '{queueing}'");
         }
     }
 

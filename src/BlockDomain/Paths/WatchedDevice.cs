@@ -19,7 +19,7 @@ sealed record WatchedDevice(string Device, MultipathMap Map, QueueLimit Limit)
     {
         if (Map.Usable == 0)
         {
-            yield return new WarningReply(WarningReply.Bad, $"{Device} has no usable path: {(Map.Queues ? "I/O waits" : "I/O fails")}");
+            yield return new WarningReply(WarningReply.Bad, $"{Device} has no usable path: {(Map.Queues ? "I/O is queued" : "I/O fails")}");
         }
         else if (Map.Failed > 0)
         {

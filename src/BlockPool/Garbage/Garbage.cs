@@ -34,7 +34,7 @@ abstract record Garbage(string Kind, string Place, string Reason)
     /// <summary>What an offline verb that was killed has left in its activation map.</summary>
     public sealed record OfflineEntries(int Host, string Reason) : Garbage("activation", $"host id {Host}", Reason)
     {
-        public override string Action => "cleared if they belong to a process of the SPM's machine that has ended";
+        public override string Action => "cleared if they belong to an exited process on the SPM's host";
     }
 
     public sealed record Reported(string Kind, string Place, string Reason) : Garbage(Kind, Place, Reason);

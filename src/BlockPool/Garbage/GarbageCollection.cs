@@ -38,7 +38,8 @@ sealed class GarbageCollection(
         // R1: what is told rests on a term that still lasts.
         return term.Fence.MayWrite()
             ? new GarbageReply([.. collected, .. rest])
-            : throw Refusal.Unknown("this host stopped being SPM during the cleanup. Try again: that is harmless, and the current SPM continues it.");
+            : throw Refusal.Unknown(
+                "this host stopped being SPM during the cleanup. It is safe to retry; the current SPM will continue the cleanup.");
     }
 
     async Task<IReadOnlyList<Garbage>> SurveyAsync() => GarbageSurvey.Of(await GarbageFacts.ReadAsync(
@@ -86,7 +87,7 @@ sealed class GarbageCollection(
                 }
                 return left.Count == 0 ? null : $"{slots.Length - left.Count} of {slots.Length} cleared; left: {string.Join("; ", left)}";
             case Garbage.IndexRecord record:
-                return await leases.FreeRecordAsync(record.Number, record.Name) ? null : "left: there is a lease now";
+                return await leases.FreeRecordAsync(record.Number, record.Name) ? null : "left: the lease exists now";
             case Garbage.OfflineEntries entries:
                 return await ClearEntriesAsync(entries.Host);
             default:
@@ -134,15 +135,17 @@ sealed class GarbageCollection(
         var self = membership.Identity.MapOwner;
         if (host == membership.Identity.HostId || membership.Keeper?.Hosts.Find(host) is not { State: HostState.Free or HostState.Dead } view)
         {
-            return "left: the process with this host id may be running; if it does not renew its lease, it is proven dead after a while";
+            return "left: the process with this host id may still be running; " +
+                "if it does not renew its lease, it will be proven dead after a while";
         }
         if (!map.IsReadable || map.ForeignOwners(self).Any(owner => owner.MachineId != self.MachineId))
         {
-            return $"left: the entries belong to another machine. Run 'spm domain gc' on that machine's node, or 'spm host confirm-dead {host}' if it is off";
+            return "left: the entries belong to another host. Run 'spm domain gc' on that host's node, or 'spm host confirm-dead " +
+                $"{host}' if it is powered off";
         }
         if (!membership.TryLockOther(host))
         {
-            return "left: a process of this machine holds that host id";
+            return "left: a process on this host holds that host id";
         }
         try
         {
@@ -152,7 +155,7 @@ sealed class GarbageCollection(
             {
                 if (part.Sector is null || part.Sector.Owner.MachineId != self.MachineId || !await membership.IsStillAsync(view))
                 {
-                    return "left: that host id was taken again";
+                    return "left: that host id was acquired again";
                 }
                 var write = map.Clear(at, self, membership.Generation);
                 await new FencedArea(term.Domain.Spm, term.Fence).WriteAsync(write.Sector.OffsetBytes, write.Sector.Bytes);

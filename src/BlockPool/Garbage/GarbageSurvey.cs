@@ -18,7 +18,8 @@ static class GarbageSurvey
     {
         if (volume.Uuid == Guid.Empty)
         {
-            yield return new Garbage.Reported("volume", volume.Name, "its name is not a uuid: neither this program nor oVirt created it; it is left");
+            yield return new Garbage.Reported("volume", volume.Name,
+                "its name is not a uuid: neither this program nor oVirt created it, so it is left alone");
             yield break;
         }
         if (volume.Tags.Initializing || volume.Tags.Removal != RemovalMark.None)
@@ -34,7 +35,8 @@ static class GarbageSurvey
 
     static Garbage Unfinished(GarbageFacts facts, VolumeInfo volume)
     {
-        var (kind, what) = volume.Tags.Initializing ? ("creation", "its creation did not end") : ("removal", "it is marked for deletion");
+        var (kind, what) = volume.Tags.Initializing ? ("creation",
+            "its creation did not complete") : ("removal", "it is marked for deletion");
         Garbage Left(string why) => new Garbage.Reported(kind, volume.Name, $"{what}; {why}");
         if (volume.Has(VolumeProblemKind.WrongTag) || volume.Has(VolumeProblemKind.SharedSlot) || (volume.Tags.Initializing && volume.Tags.Image is not null))
         {
@@ -43,7 +45,7 @@ static class GarbageSurvey
         }
         if (facts.Open.Contains(volume.Uuid))
         {
-            return Left("the journal has its operation open, and the SPM completes or undoes it");
+            return Left("its operation is still open in the journal, and the SPM will complete it or roll it back");
         }
         if (facts.Volumes.FirstOrDefault(other => other.Parent == volume.Uuid) is { } child)
         {
@@ -69,7 +71,8 @@ static class GarbageSurvey
             var hasRest = slot.HasText || slot.Lease is LeaseFact.Free or LeaseFact.Damaged;
             if (slot.Lease == LeaseFact.Held)
             {
-                yield return new Garbage.Reported("slots", $"slot {slot.Slot}", "no volume has it, but its lease names an owner; the next volume in this slot gets a new lease");
+                yield return new Garbage.Reported("slots", $"slot {slot.Slot}",
+                    "no volume uses it, but its lease has an owner; the next volume in this slot gets a new lease");
             }
             else if (hasRest && users.Count == 0)
             {
@@ -78,12 +81,13 @@ static class GarbageSurvey
             else if (users.Any(user => user.Use != SlotUse.Unreadable && !OfflineHostIds.IsOffline(user.Host, null)))
             {
                 // R11: a volume that the metadata have lost may still be written to.
-                yield return new Garbage.Reported("slots", $"slot {slot.Slot}", $"no volume has it, but {Say(users)}");
+                yield return new Garbage.Reported("slots", $"slot {slot.Slot}", $"no volume uses it, but {Say(users)}");
             }
         }
         if (clear.Count > 0)
         {
-            yield return new Garbage.Slots([.. clear], "they describe deleted volumes; harmless, the next volume in a slot overwrites it");
+            yield return new Garbage.Slots([.. clear],
+                "they describe deleted volumes; this is harmless, as the next volume in a slot overwrites it");
         }
     }
 
@@ -101,11 +105,12 @@ static class GarbageSurvey
         {
             if (at.Record is { IsFree: false } named && at.Lease == LeaseFact.None && named != XleasesRecord.Keeping(at.Number))
             {
-                yield return new Garbage.IndexRecord(at.Number, named.Name, $"it names '{named.Name}', but there is no such lease");
+                yield return new Garbage.IndexRecord(at.Number, named.Name, $"it refers to lease '{named.Name}', which does not exist");
             }
             else if (at.Record is { IsFree: true } && at.Lease is LeaseFact.Free or LeaseFact.Held)
             {
-                yield return new Garbage.Reported("lease", $"record {at.Number} of 'xleases'", $"the lease '{at.LeaseName}' is missing in the index; add it with 'spm lease rebuild-index'");
+                yield return new Garbage.Reported("lease", $"record {at.Number} of 'xleases'",
+                    $"the lease '{at.LeaseName}' is missing from the index; add it with 'spm lease rebuild-index'");
             }
         }
     }
@@ -120,11 +125,14 @@ static class GarbageSurvey
                 // R11
                 yield return new Garbage.Reported(
                     "activation", $"host id {host}",
-                    $"its activation map is damaged ({Explanation.Of(map.Parts.First(part => part.Sector is null).Error)}), so every volume counts as in use there; if that machine is off, run 'spm host confirm-dead {host}'");
+                    $"its activation map is damaged ({Explanation.Of(map.Parts.First(part => part.Sector is null).Error)}), so every " +
+                    $"volume counts as in use there; if that host is powered off, run 'spm host confirm-dead {host}'");
             }
             else if (!map.IsIdle && OfflineHostIds.IsOffline(host, null))
             {
-                yield return new Garbage.OfflineEntries(host, $"a command with --lun works on {SlotRanges.Say(map.Active().Select(entry => entry.Slot))}, or was killed while it did");
+                yield return new Garbage.OfflineEntries(host,
+                    $"a command run with --lun is using {SlotRanges.Say(map.Active().Select(entry => entry.Slot))}, or was killed while " +
+                    "using it");
             }
         }
     }
@@ -132,7 +140,7 @@ static class GarbageSurvey
     static string Say(IReadOnlyList<SlotUser> users) => string.Join(", ", users.Select(user => user.Use switch
     {
         SlotUse.Unreadable => $"the activation map of host id {user.Host} is damaged",
-        SlotUse.Working => $"host id {user.Host} works on it",
+        SlotUse.Working => $"host id {user.Host} is operating on it",
         _ => $"it is active on host id {user.Host}",
     }));
 }

@@ -65,7 +65,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     public override ImageLayer Layer(VolumeInfo volume)
     {
         var group = term.Volumes.Group;
-        var lv = group.Find(volume.Name) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");
+        var lv = group.Find(volume.Name) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted in the meantime.");
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot.");
         return new ImageLayer(
             volume.Name, slot.Format, slot.Format == VolumeFormat.Raw ? Math.Min(slot.CapacityBytes, lv.SizeBytes) : lv.SizeBytes, VolumeExtension.Segments(group, lv), slot.HasParent);
@@ -113,7 +113,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     public async Task<VolumeGroup> CommitAsync(string what, string volume, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
         await term.Worker.SubmitAsync($"{what} {volume}", apply, records) is var result && result is PoolResult.Done done
             ? done.Group
-            : throw PoolRefusals.Of(result, $"{what} of volume {volume} did not happen", term.Volumes.Group);
+            : throw PoolRefusals.Of(result, $"the step '{what}' failed for volume {volume}", term.Volumes.Group);
 
     Task TagAsync(VolumeInfo volume, VolumeTags tags, string what)
     {

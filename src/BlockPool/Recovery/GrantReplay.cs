@@ -27,8 +27,9 @@ static class GrantReplay
                 };
                 if (edit is not (null or EditOutcome.Done or EditOutcome.AlreadyThere))
                 {
-                    return $"commit {block.Position.Epoch}/{block.Commit!.Value.Seqno} was acknowledged, but its metadata is lost, and it cannot be repeated on the metadata that exists: {Describe(record)}: {edit}. "
-                        + "Nothing was written. Compare 'spm journal show' with 'spm domain check', and restore the volume group by hand.";
+                    return $"commit {block.Position.Epoch}/{block.Commit!.Value.Seqno} was acknowledged, but its metadata is lost, and " +
+                        $"it cannot be replayed on the existing metadata: {Describe(record)}: {edit}. Nothing was written. " +
+                        "Compare 'spm journal show' with 'spm domain check', and restore the volume group manually.";
                 }
             }
         }
@@ -37,9 +38,11 @@ static class GrantReplay
 
     static string Describe(JournalRecord record) => record switch
     {
-        JournalRecord.Granted granted => $"volume {granted.Name} got extents {string.Join(", ", granted.Runs.Select(run => $"{run.Start} to {run.Start + run.Count - 1} of pv{run.Device}"))}",
+        JournalRecord.Granted granted =>
+            $"volume {granted.Name} was allocated extents " +
+            $"{string.Join(", ", granted.Runs.Select(run => $"{run.Start} to {run.Start + run.Count - 1} of pv{run.Device}"))}",
         JournalRecord.Freed { LeftExtents: 0 } freed => $"volume {freed.Name} was removed",
-        JournalRecord.Freed freed => $"volume {freed.Name} was left with {freed.LeftExtents} extents",
+        JournalRecord.Freed freed => $"volume {freed.Name} was reduced to {freed.LeftExtents} extents",
         _ => throw new InvalidOperationException("nothing else changes the group"),
     };
 
@@ -54,8 +57,9 @@ static class GrantReplay
             var expected = at == epoch ? next : next - 1 + 2 * (at - epoch);
             if (seqno != expected)
             {
-                return $"commits up to {at}/{seqno} were acknowledged, but their metadata is lost, and the journal does not show those from {epoch}/{next} on. "
-                    + "Nothing was written. Compare 'spm journal show' with 'spm domain check', and restore the volume group by hand.";
+                return $"commits up to {at}/{seqno} were acknowledged, but their metadata is lost, and the journal has no record of " +
+                    $"those from {epoch}/{next} onward. Nothing was written. " +
+                    "Compare 'spm journal show' with 'spm domain check', and restore the volume group manually.";
             }
             (epoch, next) = (at, seqno + 1);
         }
@@ -65,7 +69,7 @@ static class GrantReplay
     static EditOutcome Free(VolumeGroupDraft draft, JournalRecord.Freed freed) => draft.Find(freed.Name) switch
     {
         null when freed.LeftExtents == 0 => new EditOutcome.AlreadyThere(0),
-        { } there when !Is(there, freed.Lv) => new EditOutcome.Refused("another volume has its name"),
+        { } there when !Is(there, freed.Lv) => new EditOutcome.Refused("another volume has the same name"),
         _ => freed.LeftExtents == 0 ? draft.Remove(freed.Name) : draft.Reduce(freed.Name, freed.LeftExtents),
     };
 
@@ -74,7 +78,7 @@ static class GrantReplay
         var there = draft.Find(granted.Name);
         if (there is not null && !Is(there, granted.Lv))
         {
-            return new EditOutcome.Refused("another volume has its name");
+            return new EditOutcome.Refused("another volume has the same name");
         }
         if ((there?.ExtentCount ?? 0) != granted.BeforeExtents || !LvmUuid.TryParse(granted.Lv, out var id))
         {

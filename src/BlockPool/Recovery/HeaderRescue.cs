@@ -30,7 +30,8 @@ static class HeaderRescue
             switch (await LostHeaders.NameAsync([domain.Lun.Metadata], read, text, domain.Group.Uuid, fence))
             {
                 case null:
-                    return $"the metadata headers pointed to {read.Group?.Version.ToString() ?? "no metadata"}, but the journal names {version}, which is intact: the headers point to it again (R6b)";
+                    return $"the metadata headers pointed to {read.Group?.Version.ToString() ?? "no metadata"}, but the journal records " +
+                        $"{version}, which is intact: the headers now point to it again (R6b)";
                 case { Length: > 0 }:
                     return null;
             }

@@ -31,7 +31,7 @@ sealed class RemoveRule(SpmTerm term, VolumeRemoval removal, OperationKind kind 
             var children = ImageChain.ChildrenOf(volume.Uuid, term.Volumes.View().Volumes);
             if (children.Any(child => child.Tags.Removal != RemovalMark.None))
             {
-                throw Refusal.Unavailable($"volume {volume.Name} is deleted after {children[0].Name}, which depends on it.");
+                throw Refusal.Unavailable($"volume {volume.Name} will be deleted after {children[0].Name}, which depends on it.");
             }
             using var locked = locks?.Invoke(volume);
             if (!children.IsEmpty)

@@ -61,7 +61,9 @@ sealed class SpmTerm : ITerm
             var reached = lost is [.., var last] ? new MetadataVersion(last.Position.Epoch, last.Commit!.Value.Seqno) : store.Current.Version;
             if (store.Current.Uuid != domain.Group.Uuid || reached < domain.Seen.Newest)
             {
-                return new TermStart.Failed($"the volume group on the LUN is not the one this node has seen before ({store.Current}, seen {domain.Seen.Newest}): the device was replaced or restored from a copy (R5)");
+                return new TermStart.Failed(
+                    $"the volume group on the LUN is not the one this node saw before (found {store.Current}, expected " +
+                    $"{domain.Seen.Newest}): the device was replaced or restored from a copy (R5)");
             }
             if (domain.MovedSince(store.Current) is { } movedBefore)
             {
@@ -81,13 +83,16 @@ sealed class SpmTerm : ITerm
                 journal = new OperationJournal(place, fence.Epoch, lost.Count > 0 ? before with { LastHappened = true } : before);
                 if (lost.Count > 0)
                 {
-                    notes.Add($"{lost.Count} commits above {found.Version} were acknowledged, but their metadata was lost: repeated from the journal (R6b)");
+                    notes.Add(
+                        $"{lost.Count} commits after {found.Version} were acknowledged, but their metadata was lost: " +
+                        "replayed from the journal (R6b)");
                 }
                 // R22: a journal that has seen this epoch, or one above it, would have two logs that look alike.
                 return new TakeOverBasis(
                     journal,
                     above >= fence.Epoch ? $"the journal has a higher epoch, {above}"
-                        : before.Later is { } later ? $"{later}. A later version of this program led this pool; upgrade this host" : null,
+                        : before.Later is { } later
+                            ? $"{later}. A newer version of this program has been SPM of this pool; upgrade this host" : null,
                     lost.Count > 0 ? draft => GrantReplay.Apply(draft, lost, clock.GetUtcNow(), host) : null);
             }))
             {
@@ -96,7 +101,9 @@ sealed class SpmTerm : ITerm
                 case TakeOverOutcome.EpochNotAbove not:
                     return new TermStart.EpochNotAbove(not.EpochOnDisk);
                 case TakeOverOutcome.ForeignRefused foreign:
-                    return new TermStart.Failed($"another program wrote the metadata, and the result is not accepted: {foreign.Reason}. Restore the former metadata, or accept the loss by restarting the nodes that remember it.");
+                    return new TermStart.Failed(
+                        $"another program wrote the metadata, and the result was rejected: {foreign.Reason}. " +
+                        "Restore the previous metadata, or accept the loss by restarting the nodes that remember it.");
                 case TakeOverOutcome.NotIssued when above >= fence.Epoch:
                     return new TermStart.EpochNotAbove(above);
                 case TakeOverOutcome.NotIssued not:

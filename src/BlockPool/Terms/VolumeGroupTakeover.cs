@@ -17,7 +17,7 @@ sealed class VolumeGroupTakeover(PoolDomain domain, TimeProvider clock, string h
         {
             var read = await domain.Lun.ReadGroupAsync(domain.Seen.Newest);
             return read.Group is not { } group ? read.Problem
-                : group.Uuid != domain.Group.Uuid ? "another volume group is on the LUN"
+                : group.Uuid != domain.Group.Uuid ? "the LUN holds a different volume group"
                 : domain.MovedSince(group);
         }
         catch (IOException failed)

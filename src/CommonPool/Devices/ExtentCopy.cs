@@ -51,7 +51,9 @@ static class ExtentCopy
             await piece.To.ReadAsync(piece.ToBytes, Part(buffer, piece));
             if (!Digest(Part(buffer, piece)).AsSpan().SequenceEqual(written[index]))
             {
-                throw Refusal.Damaged($"volume {name} is not moved: {piece.To.Name} returns other data at byte {piece.ToBytes} than was written there. Check that device; the volume stays where it was.");
+                throw Refusal.Damaged(
+                    $"volume {name} was not moved: the data read back from {piece.To.Name} at byte {piece.ToBytes} differs from what was " +
+                    "written. Check that device; the volume stays where it was.");
             }
             done(piece.LengthBytes);
         }
@@ -84,7 +86,8 @@ static class ExtentCopy
         stop.ThrowIfCancellationRequested();
         if (!mayGoOn())
         {
-            throw Refusal.NotLeader($"this host stopped being SPM while volume {name} was copied. The volume stays where it was; try again.");
+            throw Refusal.NotLeader(
+                $"this host stopped being SPM while volume {name} was being copied. The volume stays where it was; try again.");
         }
     }
 

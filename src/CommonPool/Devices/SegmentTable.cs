@@ -93,10 +93,10 @@ public sealed class SegmentTable
 
         if (AllocatedBytes < live.AllocatedBytes)
         {
-            return (GrowRefusal.Smaller, $"{AllocatedBytes} bytes are less than the {live.AllocatedBytes} in use");
+            return (GrowRefusal.Smaller, $"the new size of {AllocatedBytes} bytes is smaller than the {live.AllocatedBytes} in use");
         }
 
-        return live.IsPrefixOf(this) ? null : (GrowRefusal.NotAPrefix, "data in use would lie elsewhere");
+        return live.IsPrefixOf(this) ? null : (GrowRefusal.NotAPrefix, "data in use would be relocated");
     }
 
     /// <summary>The last moment before bytes go out: is this piece inside a segment of the volume?</summary>
@@ -121,7 +121,8 @@ public sealed class SegmentTable
     {
         if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > AllocatedBytes - lengthBytes)
         {
-            throw new ArgumentOutOfRangeException(nameof(offsetBytes), $"{lengthBytes} bytes at {offsetBytes} are not inside the {AllocatedBytes} allocated bytes.");
+            throw new ArgumentOutOfRangeException(nameof(offsetBytes),
+                $"{lengthBytes} bytes at {offsetBytes} are outside the {AllocatedBytes} allocated bytes.");
         }
     }
 
@@ -130,19 +131,23 @@ public sealed class SegmentTable
         var (device, offset, length) = segment;
         if (length <= 0 || offset < 0 || offset % device.SectorSize != 0 || length % device.SectorSize != 0 || offset > device.SizeBytes - length)
         {
-            throw new ArgumentException($"A segment of {length} bytes at {offset} is not made of whole sectors inside {device.Name} ({device.SizeBytes} bytes).", nameof(segment));
+            throw new ArgumentException(
+                $"A segment of {length} bytes at {offset} is not sector-aligned or does not fit in {device.Name} ({device.SizeBytes} " +
+                "bytes).", nameof(segment));
         }
 
         if (before is [var first, ..] && first.Device.SectorSize != device.SectorSize)
         {
-            throw new ArgumentException($"{first.Device.Name} and {device.Name} have different sector sizes; one volume cannot be on both.", nameof(segment));
+            throw new ArgumentException(
+                $"{first.Device.Name} and {device.Name} have different sector sizes; a volume cannot span both.", nameof(segment));
         }
 
         foreach (var other in before)
         {
             if (ReferenceEquals(other.Device, device) && offset < other.DeviceOffsetBytes + other.LengthBytes && other.DeviceOffsetBytes < offset + length)
             {
-                throw new ArgumentException($"Two segments of the volume share bytes of {device.Name} near {offset}: the metadata is damaged.", nameof(segment));
+                throw new ArgumentException(
+                    $"Two segments of the volume overlap on {device.Name} near {offset}: the metadata is damaged.", nameof(segment));
             }
         }
     }

@@ -14,24 +14,27 @@ sealed class GrantChanges(ILeaseGround ground, PoolFence fence, TimeProvider wal
     {
         if (asked is not { Name: not null, SecretHash: not null })
         {
-            throw Refusal.Invalid("who gets access, and with which secret? 'name' and 'secretHash' say so.");
+            throw Refusal.Invalid("the request must include 'name' and 'secretHash'.");
         }
         asked = asked with { Name = asked.Name.Trim(), SecretHash = asked.SecretHash.ToUpperInvariant() };
         var (now, role, grants) = (wallClock.GetUtcNow(), GrantList.RoleOf(asked.Role), await store.ReadGrantsAsync());
         if (asked.Ends <= now)
         {
-            throw Refusal.Invalid($"'{asked.Name}' would end at {asked.Ends:u}, which is over.");
+            throw Refusal.Invalid($"access for '{asked.Name}' would expire at {asked.Ends:u}, which is in the past.");
         }
         if (await PinAsync() is not { } pin)
         {
-            throw Refusal.Unavailable("the pool has nobody yet who signs what its hosts show to people. A node that is SPM sees to that within seconds; with --lun start a node first.");
+            throw Refusal.Unavailable(
+                "the pool has no certificate authority yet. The SPM node creates one within seconds; with --lun, start a node first.");
         }
         foreach (var (copies, _) in grants)
         {
             if (copies.Newest is { } there && !there.IsOver(now) && there.Name == asked.Name)
             {
                 return there.Secret == asked.SecretHash && there.Role == role ? GrantList.Describe(there, pin)
-                    : throw Refusal.Conflict($"'{asked.Name}' has access already, as {GrantList.WordOf(there.Role)}. Take it back first with 'spm access remove', or choose another name.");
+                    : throw Refusal.Conflict(
+                        $"'{asked.Name}' already has access, as {GrantList.WordOf(there.Role)}. " +
+                        "Revoke it first with 'spm access remove', or choose another name.");
             }
         }
         var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant)).Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsOver(now) != false)
@@ -39,12 +42,13 @@ sealed class GrantChanges(ILeaseGround ground, PoolFence fence, TimeProvider wal
             .OrderBy(one => one.grant.Copies.Newest?.Sequence ?? 0).Select(one => (one.Number, one.grant.Copies)).FirstOrDefault();
         if (free == 0)
         {
-            throw Refusal.NoSpace($"the pool has {GrantRecord.Most} grants, and no more fit. Take some back: 'spm access list' shows them.");
+            throw Refusal.NoSpace(
+                $"the pool has reached its limit of {GrantRecord.Most} grants. Revoke some; 'spm access list' shows them.");
         }
         var made = new GrantRecord(ground.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
         if (made.Problem() is { } problem)
         {
-            throw Refusal.Invalid($"access for '{asked.Name}' cannot be noted: {problem}.");
+            throw Refusal.Invalid($"access for '{asked.Name}' cannot be stored: {problem}.");
         }
         await store.WriteAsync(fence, free, before, sequence => made with { Sequence = sequence });
         return GrantList.Describe(made, pin);
@@ -61,7 +65,8 @@ sealed class GrantChanges(ILeaseGround ground, PoolFence fence, TimeProvider wal
                 return GrantList.Describe(there, null);
             }
         }
-        throw Refusal.NotFound($"nobody called '{asked.Name}' has access{(asked.Role is null ? "" : $" as {asked.Role}")}. 'spm access list' shows who has.");
+        throw Refusal.NotFound(
+            $"no user named '{asked.Name}' has access{(asked.Role is null ? "" : $" as {asked.Role}")}. 'spm access list' shows who does.");
     });
 
     /// <param name="replaces">The pin of the one that it takes the place of; null where there is none.</param>
@@ -70,7 +75,7 @@ sealed class GrantChanges(ILeaseGround ground, PoolFence fence, TimeProvider wal
         var before = await store.ReadAuthorityAsync();
         if (GrantList.PinOf(before.Newest) != replaces)
         {
-            throw Refusal.Conflict("another authority was set in the meantime. Look at it with 'spm access ca'.");
+            throw Refusal.Conflict("another certificate authority was set in the meantime. Check it with 'spm access ca'.");
         }
         await store.WriteAsync(fence, before, certificate);
         return true;
@@ -85,7 +90,8 @@ sealed class GrantChanges(ILeaseGround ground, PoolFence fence, TimeProvider wal
         {
             var result = await change();
             // R1: after the deadline another SPM may have read what was there before.
-            return fence.MayWrite() ? result : throw Refusal.Unknown("this host stopped being SPM while it changed who may ask. Try again: that is harmless.");
+            return fence.MayWrite() ? result : throw Refusal.Unknown(
+                "this host stopped being SPM while it was updating the access list. It is safe to retry.");
         }
         finally
         {

@@ -16,7 +16,7 @@ static class GrantList
     }
 
     public static async Task<AuthorityReply> ReadAuthorityAsync(ILeaseGround ground) => (await new AccessStore(ground).ReadAuthorityAsync()).Newest is { } record
-        ? Describe(record) : throw Refusal.NotFound("the pool has nobody yet who signs what its hosts show to people: no node of this version has been SPM.");
+        ? Describe(record) : throw Refusal.NotFound("the pool has no certificate authority yet: no node of this version has been SPM.");
 
     public static AuthorityReply Describe(AuthorityRecord record)
     {
@@ -32,5 +32,6 @@ static class GrantList
     public static string WordOf(GrantRole? role) => $"{role}".ToLowerInvariant();
 
     public static GrantRole RoleOf(string word) => Enum.TryParse<GrantRole>(word, ignoreCase: true, out var role) && Enum.IsDefined(role) && !char.IsDigit(word[0])
-        ? role : throw Refusal.Invalid($"'{word}' is no role: {string.Join(", ", Enum.GetValues<GrantRole>().Select(one => WordOf(one)))} are.");
+        ? role : throw Refusal.Invalid(
+            $"'{word}' is not a role. Valid roles: {string.Join(", ", Enum.GetValues<GrantRole>().Select(one => WordOf(one)))}.");
 }

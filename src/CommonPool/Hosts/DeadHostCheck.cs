@@ -14,7 +14,9 @@ sealed class DeadHostCheck(Membership membership)
         {
             // The name alone does not say which machine is meant, and the wrong one may be writing.
             throw Refusal.Conflict(
-                $"'{hosts[0].Name}' is the name of several host ids: {string.Join(", ", hosts.Select(one => $"{one.Id} ({one.State.ToString().ToLowerInvariant()})"))}. Nothing was changed; give the host id.");
+                $"several host ids have the name '{hosts[0].Name}': " +
+                $"{string.Join(", ", hosts.Select(one => $"{one.Id} ({one.State.ToString().ToLowerInvariant()})"))}. " +
+                "Nothing was changed; specify the host id.");
         }
         return hosts[0];
     }
@@ -24,11 +26,12 @@ sealed class DeadHostCheck(Membership membership)
     {
         if (host.Id == membership.Identity.HostId)
         {
-            throw Refusal.Conflict($"{host} is the SPM that answers this request: it is alive.");
+            throw Refusal.Conflict($"{host} is the SPM that is handling this request, so it is alive.");
         }
         if (name != host.Name)
         {
-            throw Refusal.Invalid($"host id {host.Id} is called '{host.Name}', not '{name}'. Nothing was changed; check again which machine is dead.");
+            throw Refusal.Invalid(
+                $"host id {host.Id} is named '{host.Name}', not '{name}'. Nothing was changed; check again which host is dead.");
         }
         CheckDead(host);
     }
@@ -54,8 +57,11 @@ sealed class DeadHostCheck(Membership membership)
             throw Refusal.Conflict(host.State switch
             {
                 HostState.Live => $"{host} is alive: it renewed its lease {host.View.UnchangedFor.TotalSeconds:0.#} s ago. Nothing was changed.",
-                HostState.Unreadable => $"the lease of {host} is damaged, so the host counts as alive. 'spm lease show --lun LUN' says what is wrong with it.",
-                _ => $"{host} has not renewed its lease for {host.View.UnchangedFor.TotalSeconds:0} s, and is proven dead in {Left(dead - host.View.UnchangedFor):0} s at the latest. Try again then.",
+                HostState.Unreadable =>
+                    $"the lease of {host} is damaged, so the host counts as alive. 'spm lease show --lun LUN' shows the details.",
+                _ =>
+                    $"{host} has not renewed its lease for {host.View.UnchangedFor.TotalSeconds:0} s and will be proven dead in at most " +
+                    $"{Left(dead - host.View.UnchangedFor):0} s. Try again then.",
             });
         }
     }

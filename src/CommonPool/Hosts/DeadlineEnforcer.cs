@@ -31,7 +31,8 @@ sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer?
         lock (gate)
         {
             return terms.Any(fence => fence.InsideFor > stuckAfter)
-                ? $"a write to the pool's metadata has made no progress for {stuckAfter.TotalSeconds:0} s, its storage does not answer; the SPM lease is given up"
+                ? $"a write to the pool's metadata has made no progress for {stuckAfter.TotalSeconds:0} s because the storage is not " +
+                  "responding; giving up the SPM lease"
                 : null;
         }
     }
@@ -58,7 +59,7 @@ sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer?
     /// <param name="writesReturned">R8: completes when every write that was issued has returned.</param>
     public async Task DisarmAsync(PoolFence fence, Func<Task> writesReturned)
     {
-        fence.Close("the term ended");
+        fence.Close("the SPM term ended");
         await writesReturned();
         lock (gate)
         {

@@ -73,5 +73,5 @@ sealed class EventStore(EventArea area, PoolFence fence)
         }
     }
 
-    string Over => $"this host stopped being SPM ({fence.ClosedBecause ?? "its deadline passed"}) before the pool's history was written.";
+    string Over => $"this host stopped being SPM ({fence.ClosedBecause ?? "its deadline passed"}) before the pool's event log was written.";
 }

@@ -21,7 +21,9 @@ sealed class FencedArea(ILeaseArea inner, PoolFence fence) : ILeaseArea
     {
         if (fence.Issue(() => inner.WriteAsync(offsetBytes, data)) is not { } writing)
         {
-            throw Refusal.Unknown($"this host stopped being SPM ({fence.ClosedBecause ?? "its deadline passed"}) before the change was written completely. Try again: that is harmless, and the current SPM completes it.");
+            throw Refusal.Unknown(
+                $"this host stopped being SPM ({fence.ClosedBecause ?? "its deadline passed"}) before the change was fully written. " +
+                "It is safe to retry; the current SPM will complete the change.");
         }
         await writing;
     }

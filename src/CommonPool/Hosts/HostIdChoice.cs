@@ -32,7 +32,8 @@ static class HostIdChoice
             }
         }
         var free = unused.OrderBy(id => id != NumberAtEnd(name)).FirstOrDefault(id => ground.TryLockHostId(id));
-        return free > 0 ? free : throw Refusal.Conflict($"each of the {Last} host ids of this pool was given to a host. Take the one of a host that is gone for good: --host-id.");
+        return free > 0 ? free : throw Refusal.Conflict(
+            $"all {Last} host ids of this pool have been assigned. Use --host-id to reuse the id of a host that was permanently removed.");
     }
 
     static int? NumberAtEnd(string name) => int.TryParse(name[(name.AsSpan().LastIndexOfAnyExceptInRange('0', '9') + 1)..], out var number) ? number : null;

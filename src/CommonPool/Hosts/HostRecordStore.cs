@@ -22,7 +22,7 @@ sealed class HostRecordStore(ILeaseGround ground)
         var record = recordWithSequence(pair.NextSequence);
         if (record.Problem() is { } problem)
         {
-            throw Refusal.Invalid($"this host cannot write its record on the LUN: {problem}.");
+            throw Refusal.Invalid($"this host cannot write its host record to the LUN: {problem}.");
         }
         var sector = new byte[ground.Layout.SectorSize];
         record.Format(sector);

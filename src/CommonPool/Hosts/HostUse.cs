@@ -33,7 +33,8 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
         else if (unconfirmed is [var first, ..])
         {
             throw Refusal.Conflict(
-                $"{ground.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait until that command ends. {(mayWait ? "If it crashed, --wait continues once it is proven dead" : "If it crashed, start it again and stop it")}.");
+                $"{ground.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait for that command to finish. " +
+                $"{(mayWait ? "If it crashed, --wait continues once it is proven dead" : "If it crashed, start it again and stop it")}.");
         }
         dead = held;
     }
@@ -45,7 +46,7 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
     {
         if ((await watch.HeldAsync()).FirstOrDefault(now => now.HostId != own && !dead.Any(known => known.IsSameLife(now))) is { } newcomer)
         {
-            throw Refusal.Conflict($"{ground.Path}: {what}: {newcomer.Name} joined the pool meanwhile. Stop that node first.");
+            throw Refusal.Conflict($"{ground.Path}: {what}: {newcomer.Name} joined the pool in the meantime. Stop that node first.");
         }
     }
 }

@@ -37,7 +37,7 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
         var hasLooked = membership.Keeper?.Hosts.HighestUsed > 0;
         Refusal Unknown(string why) => hasLooked
             ? Refusal.NotFound($"{why}. 'spm host list' shows the hosts.")
-            : Refusal.Unavailable("this node is starting, and does not know the pool's hosts yet. Try again in a moment.");
+            : Refusal.Unavailable("this node is starting and has not read the pool's host list yet. Try again in a moment.");
         if (int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
         {
             return SpmLayout.IsHost(id) && membership.Keeper?.Hosts.Find(id) is { } view && await OfAsync(membership, view) is var known && (orUnused || !known.IsUnused)
@@ -45,7 +45,7 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
                 : throw Unknown($"host id {host} was never used in this pool");
         }
         var named = (await AllAsync(membership)).Where(known => known.Record?.Name == host).OrderBy(known => known.State == HostState.Free).ToList();
-        return named.Count > 0 ? named : throw Unknown($"no host is called '{host}'");
+        return named.Count > 0 ? named : throw Unknown($"no host is named '{host}'");
     }
 
     static async Task<KnownHost> OfAsync(Membership membership, HostView view) =>

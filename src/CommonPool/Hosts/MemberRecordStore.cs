@@ -20,7 +20,7 @@ sealed class MemberRecordStore(ILeaseGround ground)
         var next = record(copies.NextSequence);
         if (next.Problem() is { } problem)
         {
-            throw Refusal.Invalid($"this host cannot say on the LUN how messages reach it: {problem}.");
+            throw Refusal.Invalid($"this host cannot publish its messaging address on the LUN: {problem}.");
         }
         var sector = new byte[ground.Layout.SectorSize];
         next.Format(sector);

@@ -50,12 +50,14 @@ sealed class Membership(
         if (!TryLockSector())
         {
             throw Refusal.Conflict(
-                $"another process on this machine uses host id {identity.HostId} of this pool, or a write of an earlier process has not returned yet. Stop that process, or give this node another host id.");
+                $"another process on this host is using host id {identity.HostId} of this pool, or a write by an earlier process is " +
+                "still in flight. Stop that process, or give this node another host id.");
         }
         if (HasHeirs())
         {
             throw Refusal.Unavailable(
-                $"host id {identity.HostId} cannot be taken while processes of this machine still use a lease that was held under it ('spm lease hold'). End them.");
+                $"host id {identity.HostId} cannot be acquired while processes on this host still use a lease that was held under it " +
+                "('spm lease hold'). Stop them.");
         }
         await RefuseOtherTimingAsync();
         await RefreshRecordsAsync();
@@ -78,9 +80,11 @@ sealed class Membership(
             case JoinOutcome.Busy busy:
                 throw new Refusal(RefusalCode.Conflict, $"host id {identity.HostId} is in use by '{busy.Holder}': {busy.Why}. Give this node another host id.") { IsHostIdTaken = true };
             case JoinOutcome.Refused refused:
-                throw Refusal.Damaged($"host id {identity.HostId} cannot be taken: {refused.Text} (byte {refused.SectorOffsetBytes} of the volume 'ids').");
+                throw Refusal.Damaged(
+                    $"host id {identity.HostId} cannot be acquired: {refused.Text} (byte {refused.SectorOffsetBytes} of the volume " +
+                    "'ids').");
             case JoinOutcome.IoFailed failed:
-                throw Refusal.Unavailable($"host id {identity.HostId} was not taken: {failed.Text}");
+                throw Refusal.Unavailable($"host id {identity.HostId} was not acquired: {failed.Text}");
         }
         try
         {
@@ -143,7 +147,8 @@ sealed class Membership(
         if (!IsValid || isLeaving)
         {
             // The record names the generation that holds the host id (R28); without one there is nothing to say.
-            throw Refusal.Unavailable("this node does not hold its host id now, so it cannot write its record. Try again when it does.");
+            throw Refusal.Unavailable(
+                "this node does not currently hold its host id, so it cannot write its host record. Try again when it does.");
         }
         await PublishAsync(wanted);
     }
@@ -287,7 +292,8 @@ sealed class Membership(
         if (!returned.IsCompleted)
         {
             throw Refusal.Unavailable(
-                $"host id {identity.HostId} cannot be taken: a write that this node issued earlier has not returned; check the paths to the storage.");
+                $"host id {identity.HostId} cannot be acquired: an earlier write by this node is still in flight; " +
+                "check the paths to the storage.");
         }
     }
 
@@ -308,7 +314,8 @@ sealed class Membership(
             if (record.Name == identity.Name && record.Host != identity.HostId && await HoldsAsync(record))
             {
                 throw Refusal.Conflict(
-                    $"the name '{identity.Name}' is used by host id {record.Host} (machine {record.MachineId}). Names must be unique: give this node another one, or start it with host id {record.Host}.");
+                    $"the name '{identity.Name}' is used by host id {record.Host} (machine {record.MachineId}). Names must be unique: " +
+                    $"choose another name for this node, or start it with host id {record.Host}.");
             }
         }
     }

@@ -52,10 +52,10 @@ public sealed class PoolFence(
         switch (confirm is null ? ConfirmOutcome.Ours : await confirm())
         {
             case ConfirmOutcome.NotOurs:
-                Close("the LUN names another owner of the SPM lease or of the host id");
+                Close("the LUN records a different owner for the SPM lease or the host id");
                 return closedBecause;
             case ConfirmOutcome.Unknown:
-                return "the SPM lease could not be read again; nothing was changed";
+                return "the SPM lease could not be reread; nothing was changed";
             default:
                 return null;
         }

@@ -18,7 +18,9 @@ static class DiskCheck
             foreach (var layer in GuestDisk.Chain(volume, uuid => all.FirstOrDefault(other => other.Uuid == uuid)))
             {
                 var fault = await FaultAsync(layer, faultAsync);
-                findings.Add(new Finding(fault is null, "volume", $"{layer.Name}: {fault ?? (layer.Uuid == volume.Uuid ? "this host can open it" : "this host can open it, for what is above it")}"));
+                findings.Add(new Finding(fault is null, "volume",
+                    $"{layer.Name}: " +
+                    $"{fault ?? (layer.Uuid == volume.Uuid ? "this host can open it" : "this host can open it as a backing volume")}"));
             }
         }
         catch (Refusal refused)

@@ -40,7 +40,8 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
                 }
                 if (IsIdle())
                 {
-                    throw Refusal.Conflict($"no request came for {idleLimit.TotalMinutes:0.#} minutes, so {what} was cancelled. Start it again.");
+                    throw Refusal.Conflict(
+                        $"no request arrived for {idleLimit.TotalMinutes:0.#} minutes, so {what} was cancelled. Start it again.");
                 }
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 var pause = Pause.ForAsync(Look, clock, ended.Token);
@@ -117,7 +118,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     }
 
     /// <summary>Under the lock.</summary>
-    T Disk() => closed ? throw Refusal.Conflict($"{what} has ended and accepts no more requests.")
+    T Disk() => closed ? throw Refusal.Conflict($"{what} is closed and accepts no more requests.")
         : disk ?? throw Refusal.Unavailable($"{what} is being prepared; try again in a moment.");
 
     bool IsIdle()

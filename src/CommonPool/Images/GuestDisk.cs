@@ -22,7 +22,8 @@ static class GuestDisk
         }
         if (!readOnly && volume.Slot!.Role == VolumeRole.Shared)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is a template and read-only. 'spm volume create --parent {volume.Name}' makes a disk from it.");
+            throw Refusal.Conflict(
+                $"volume {volume.Name} is a read-only template. Create a disk from it with 'spm volume create --parent {volume.Name}'.");
         }
         // Its children read through it: what is written to it now would appear in each of them.
         return !readOnly && ImageChain.ChildrenOf(volume.Uuid, all) is [var child, ..]

@@ -34,7 +34,9 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, told, stop),
             VolumeChange.Squash asked => DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, told, stop),
             VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, told, stop),
-            VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported("only volumes of a host's own disks can begin anew with each activation. Here 'spm volume create --parent TEMPLATE' makes a new one."),
+            VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
+                "only volumes on local storage can be reset on each activation. " +
+                "In this domain, create a new volume with 'spm volume create --parent TEMPLATE'."),
             VolumeChange.Set to => new ImageFacts(work).SetAsync(volume, to),
             _ => throw new InvalidOperationException("a closed set of changes"),
         };

@@ -33,14 +33,18 @@ sealed class ImageCollapse(ImageWork work, ImageMerge merge)
     {
         foreach (var one in chain)
         {
-            ImageWork.Usable(one, "is not collapsed");
+            ImageWork.Usable(one, "cannot be collapsed");
             if (one.Slot!.Role == VolumeRole.Shared && chain.Count > 1)
             {
-                throw Refusal.Conflict($"the chain of volume {volume.Name} is not collapsed: {one.Name} in it is a template, which must not change. 'spm volume create --from {volume.Name}' makes an independent copy.");
+                throw Refusal.Conflict(
+                    $"the chain of volume {volume.Name} cannot be collapsed: it contains the template {one.Name}, which must not change. " +
+                    $"Create an independent copy with 'spm volume create --from {volume.Name}'.");
             }
             if (one.Uuid != volume.Uuid && work.ChildrenOf(one) is { Count: > 1 } children)
             {
-                throw Refusal.Conflict($"the chain of volume {volume.Name} is not collapsed: {one.Name} in it has {children.Count} children, and the others would see the change. 'spm volume create --from {volume.Name}' makes an independent copy.");
+                throw Refusal.Conflict(
+                    $"the chain of volume {volume.Name} cannot be collapsed: its volume {one.Name} has {children.Count} children, and " +
+                    $"the others would see the change. Create an independent copy with 'spm volume create --from {volume.Name}'.");
             }
         }
     }

@@ -10,7 +10,8 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
 {
     /// <summary>What is asked for changes only.</summary>
     public static Refusal WholeOnly => Refusal.Unsupported(
-        "--since is for domains on a host's own disk. A volume of a domain that hosts share is exported whole: leave --since out. While its guest runs, 'spm volume backup --since' copies what changed.");
+        "--since requires a domain on local storage. A volume in a shared domain is always exported in full: omit --since. " +
+        "While its guest is running, 'spm volume backup --since' copies only the changes.");
 
     public Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
         OnChainAsync(reference, async chain =>

@@ -10,23 +10,26 @@ sealed class ImageLabels(ImageWork work)
     /// <summary>Makes it a template: read-only for everybody, for good.</summary>
     public async Task<VolumeInfo> ShareAsync(VolumeInfo volume, int? generation = null)
     {
-        var slot = ImageWork.Usable(volume, "does not become a template").Slot!;
+        var slot = ImageWork.Usable(volume, "cannot become a template").Slot!;
         if (slot.Role == VolumeRole.Shared)
         {
             return volume;
         }
         if (volume.Parent != Guid.Empty)
         {
-            throw Refusal.Conflict($"volume {volume.Name} does not become a template: it has a parent, {volume.Parent}. Merge it, or make an independent copy with 'spm volume create --from'.");
+            throw Refusal.Conflict(
+                $"volume {volume.Name} cannot become a template: it has a parent, {volume.Parent}. " +
+                "Merge it, or create an independent copy with 'spm volume create --from'.");
         }
         if (work.ChildrenOf(volume) is [var child, ..])
         {
-            throw Refusal.Conflict($"volume {volume.Name} does not become a template: it is the parent of {child.Name}, a snapshot of the same disk.");
+            throw Refusal.Conflict(
+                $"volume {volume.Name} cannot become a template: it is the parent of {child.Name}, a snapshot of the same disk.");
         }
         using var locked = work.Locks.Take([volume.Uuid]);
         // Whoever has it active for writing now would go on writing what others then read as fixed.
         await using var hold = await work.HoldAsync([volume]);
-        volume = ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "does not become a template");
+        volume = ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "cannot become a template");
         volume = await work.WriteSlotAsync(volume, now => ImageWork.Raise(now with { Role = VolumeRole.Shared }, generation));
         work.Fenced(volume.Name);
         return volume;
@@ -45,12 +48,12 @@ sealed class ImageLabels(ImageWork work)
     {
         VolumeSpec.RefuseBadAlias(alias, volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
         using var locked = work.Locks.Take([volume.Uuid]);
-        var before = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "is not renamed"), generation);
+        var before = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be renamed"), generation);
         if (!Fits(Renamed(before.Slot!, alias)))
         {
             throw Refusal.Invalid(
-                $"volume {volume.Name} is not renamed: the alias and the rest of its description are too long together. "
-                + "Choose a shorter alias, or replace the whole description with 'spm volume set --description'.");
+                $"volume {volume.Name} cannot be renamed: the alias and the rest of its description are too long together. " +
+                "Choose a shorter alias, or replace the whole description with 'spm volume set --description'.");
         }
         await RenameSnapshotsAsync(before, alias);
         volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(Renamed(slot, alias), generation));

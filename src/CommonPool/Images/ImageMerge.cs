@@ -34,7 +34,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
                 var (belowNow, childNow) = Check(work, ImageWork.Expect(work.Find(top.Name), generation));
                 if ((belowNow.Uuid, childNow?.Uuid) != (below.Uuid, child?.Uuid))
                 {
-                    throw Refusal.Conflict($"the chain of volume {top.Name} changed meanwhile; check it and try again.");
+                    throw Refusal.Conflict($"the chain of volume {top.Name} changed in the meantime; check it and try again.");
                 }
                 // Refused later, it would leave a parent that is marked and cannot be used.
                 await tool.CheckAsync([.. work.Chain(work.Find(top.Name)).Concat(child is null ? [] : [work.Find(child.Name)]).Select(work.Layer)]);
@@ -63,7 +63,9 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         (top, below) = (work.Find(top.Name), work.Find(below.Name));
         if (top.Slot is null || below.Slot is null)
         {
-            throw Refusal.Conflict($"the slot of volume {(top.Slot is null ? top : below).Name} is not valid, so its merge does not continue; 'spm domain check --lun' shows why.");
+            throw Refusal.Conflict(
+                $"the slot of volume {(top.Slot is null ? top : below).Name} is not valid, so its merge cannot continue; " +
+                "'spm domain check --lun' shows why.");
         }
         if ((top.Slot.Legality, below.Slot.Legality) == (VolumeLegality.Legal, VolumeLegality.Legal))
         {
@@ -170,8 +172,9 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
     }
 
     static Refusal TakenBack(VolumeInfo top, VolumeInfo below, Refusal why) => new(why.Code,
-        $"{why.Message.TrimEnd('.')}. The merge was taken back: volume {top.Name} reads as before and can be used. "
-        + $"Its parent {below.Name} may hold a part of it already and is used only through it. Merge again when the cause is gone; 'spm volume create --from {top.Name}' copies the disk into one volume instead.");
+        $"{why.Message.TrimEnd('.')}. The merge was rolled back: volume {top.Name} has the same content as before and can be used. Its " +
+        $"parent {below.Name} may already contain part of its data and can only be used through it. " +
+        $"Fix the cause and merge again, or copy the disk into a single volume with 'spm volume create --from {top.Name}'.");
 
     /// <summary>What was taken for the merge and is not needed. It is not part of it: 'reduce' does the same at any time.</summary>
     async Task<VolumeInfo> GiveBackAsync(VolumeInfo below, long had, long capacityBytes, bool isLeaf, CancellationToken stop)
@@ -202,10 +205,10 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
 
     public static (VolumeInfo Below, VolumeInfo? Child) Check(ImageWork work, VolumeInfo top)
     {
-        ImageWork.Alone(ImageWork.Usable(top, "is not merged"), "is not merged");
+        ImageWork.Alone(ImageWork.Usable(top, "cannot be merged"), "cannot be merged");
         if (top.Parent == Guid.Empty)
         {
-            throw Refusal.Conflict($"volume {top.Name} is not merged: it has no parent.");
+            throw Refusal.Conflict($"volume {top.Name} cannot be merged: it has no parent.");
         }
         if (top.Slot!.Role == VolumeRole.Shared)
         {
@@ -214,28 +217,42 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         var children = work.ChildrenOf(top);
         if (children.Count > 1)
         {
-            throw Refusal.Conflict($"volume {top.Name} is not merged: it is the parent of {children.Count} volumes. Merge or delete all but one of them first.");
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: it is the parent of {children.Count} volumes. " +
+                "Merge or delete all but one of them first.");
         }
-        var below = LiveMarks.Unmarked(work.Chain(top)[1], "takes no merge");
+        var below = LiveMarks.Unmarked(work.Chain(top)[1], "cannot be a merge target");
         if (below.Slot is not { Legality: VolumeLegality.Legal } slot)
         {
-            throw Refusal.Conflict($"volume {top.Name} is not merged: its parent {below.Name} cannot be used: {string.Join("; ", below.Problems.Select(p => p.Text))}.");
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: its parent {below.Name} cannot be used: " +
+                $"{string.Join("; ", below.Problems.Select(p => p.Text))}.");
         }
         if (slot.CapacityBytes > top.Slot.CapacityBytes)
         {
-            throw Refusal.Conflict($"volume {top.Name} is not merged: its disk of {SizeText.Format(top.Slot.CapacityBytes)} is smaller than its parent's, so the end of the parent's disk would appear again. Resize it first.");
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: its virtual size of {SizeText.Format(top.Slot.CapacityBytes)} is smaller than its " +
+                "parent's, so the end of the parent's disk would reappear. Resize it first.");
         }
         if (slot.Role == VolumeRole.Shared)
         {
-            throw Refusal.Conflict($"volume {top.Name} is not merged: its parent {below.Name} is a template, which must not change. Make an independent copy with 'spm volume create --from {top.Name}' instead.");
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: its parent {below.Name} is a template, which must not change. " +
+                $"Create an independent copy with 'spm volume create --from {top.Name}' instead.");
         }
         if (work.ChildrenOf(below) is { Count: > 1 } others)
         {
-            throw Refusal.Conflict($"volume {top.Name} is not merged: {others.First(other => other.Uuid != top.Uuid).Name} has the same parent and would see the change.");
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: {others.First(other => other.Uuid != top.Uuid).Name} has the same parent and would " +
+                "see the change.");
         }
         // The longest that steps 2 to 6 write.
-        ImageWork.RefuseOverfull(top, "is not merged", now => now with { Legality = VolumeLegality.Illegal });
-        ImageWork.RefuseOverfull(below, "takes no merge", now => (now.MergedWith(top.Slot) with { Legality = VolumeLegality.Illegal, CapacityBytes = top.Slot.CapacityBytes, Role = VolumeRole.Internal }).WithNextGeneration());
+        ImageWork.RefuseOverfull(top, "cannot be merged", now => now with { Legality = VolumeLegality.Illegal });
+        ImageWork.RefuseOverfull(below,
+            "cannot be a merge target", now => (now.MergedWith(top.Slot) with
+            {
+                Legality = VolumeLegality.Illegal, CapacityBytes = top.Slot.CapacityBytes, Role = VolumeRole.Internal,
+            }).WithNextGeneration());
         return (below, children.FirstOrDefault());
     }
 
@@ -247,7 +264,9 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         {
             if (capacity > below.Slot.CapacityBytes)
             {
-                throw Refusal.Conflict($"volume {top.Name} is not merged: its disk has {SizeText.Format(capacity)}, its raw parent {below.Name} {SizeText.Format(below.Slot.CapacityBytes)}. Extend the parent first.");
+                throw Refusal.Conflict(
+                    $"volume {top.Name} cannot be merged: its virtual size is {SizeText.Format(capacity)}, but its raw parent " +
+                    $"{below.Name} has only {SizeText.Format(below.Slot.CapacityBytes)}. Extend the parent first.");
             }
             needed = below.AllocatedBytes;
         }

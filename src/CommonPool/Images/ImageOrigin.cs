@@ -36,7 +36,7 @@ abstract record ImageOrigin
     {
         if (request is { Parent: not null, Source: not null })
         {
-            throw Refusal.Invalid("a volume is based on a parent or is a copy, not both.");
+            throw Refusal.Invalid("a volume can have a parent or be a copy, but not both.");
         }
         if (request.Parent is { } below)
         {
@@ -48,7 +48,8 @@ abstract record ImageOrigin
             var image = parent.Slot!.Image.ToString();
             if (parent.Slot.Role != VolumeRole.Shared && request.Image is not null && request.Image != image)
             {
-                throw Refusal.Invalid($"a snapshot belongs to the image of its parent, {image}; only a volume made from a template gets its own image.");
+                throw Refusal.Invalid(
+                    $"a snapshot belongs to the image of its parent, {image}; only a volume created from a template gets its own image.");
             }
             var size = Sized(request.VirtualSizeBytes, parent);
             return (new On(parent, isKept), request with { VirtualSizeBytes = size, Image = parent.Slot.Role == VolumeRole.Shared ? request.Image : image });
@@ -69,14 +70,14 @@ abstract record ImageOrigin
         var chain = work.Chain(ImageWork.Alone(ImageWork.Usable(volume, otherwise), otherwise));
         foreach (var layer in chain)
         {
-            ImageWork.Usable(layer, $"is below {volume.Name} and cannot be read");
+            ImageWork.Usable(layer, $"is a backing volume of {volume.Name} and cannot be read");
         }
         return chain;
     }
 
     /// <summary>A request for a volume that is filled from outside, with its size given.</summary>
     public static CreateVolumeRequest Filled(CreateVolumeRequest request, ImageOrigin outside) => request is not { Parent: null, Source: null }
-        ? throw Refusal.Invalid("a volume is filled by an import or upload, or is based on another volume, not both.")
+        ? throw Refusal.Invalid("a volume can be imported or uploaded, or be based on another volume, but not both.")
         : outside switch
         {
             FileOf { Source: var file } => request with { VirtualSizeBytes = Sized(request.VirtualSizeBytes, file.VirtualSizeBytes, file.Name) },
@@ -89,7 +90,9 @@ abstract record ImageOrigin
     static long Sized(long asked, long has, string name) =>
         asked == 0 || asked >= has
             ? Math.Max(asked, has)
-            : throw Refusal.Invalid($"{SizeText.Format(asked)} are less than the {SizeText.Format(has)} of {name}: the end of its disk would be lost. Give a larger size, or leave it out.");
+            : throw Refusal.Invalid(
+                $"{SizeText.Format(asked)} is smaller than the {SizeText.Format(has)} of {name}: the end of its disk would be lost. " +
+                "Specify a larger size, or omit the size.");
 
     /// <summary>Sees to it that what the new volume begins with stays as it is until the volume is finished.</summary>
     public async Task<IAsyncDisposable> KeepAsync(ImageWork work)
@@ -131,11 +134,12 @@ abstract record ImageOrigin
             if (layer == chain[0])
             {
                 // G1: a parent below a running operation is not at rest.
-                work.ChildrenOf(now).Where(child => child.Mark?.Kind is LiveKind.Overlay or LiveKind.Commit).ToList().ForEach(child => LiveMarks.Unmarked(child, $"is above {now.Name}"));
+                work.ChildrenOf(now).Where(child => child.Mark?.Kind is LiveKind.Overlay or LiveKind.Commit).ToList()
+                    .ForEach(child => LiveMarks.Unmarked(child, $"is an overlay of {now.Name}"));
             }
             if (below is not null && now.Parent != below)
             {
-                throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed meanwhile; try again.");
+                throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed in the meantime; try again.");
             }
         }
     }

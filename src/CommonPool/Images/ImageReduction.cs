@@ -11,10 +11,11 @@ sealed class ImageReduction(ImageWork work, IImageTool tool, GrowthPolicy policy
 {
     public async Task<VolumeInfo> ReduceAsync(VolumeInfo volume, int? generation, CancellationToken stop)
     {
-        ImageWork.Cow(ImageWork.Usable(volume, "is not reduced"), "is not reduced");
+        ImageWork.Cow(ImageWork.Usable(volume, "cannot be reduced"), "cannot be reduced");
         using var locked = work.Locks.Take([volume.Uuid]);
         await using var hold = await work.HoldAsync([volume]);
-        volume = ImageWork.Cow(ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "is not reduced"), "is not reduced");
+        volume = ImageWork.Cow(ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "cannot be reduced"),
+            "cannot be reduced");
         var used = await tool.EndOffsetAsync(work.Layer(volume), stop);
         var optimal = CowSizes.OptimalBytes(
             used, volume.Slot!.CapacityBytes, isLeaf: work.ChildrenOf(volume).Count == 0 && volume.Slot.Role == VolumeRole.Leaf, policy.MinimumChunkBytes, work.ExtentBytes);

@@ -23,13 +23,15 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         Check(volume, capacityBytes);
         if (work.ChildrenOf(volume) is [var child, ..])
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not resized: it is the parent of {child.Name}. Resize that volume.");
+            throw Refusal.Conflict(
+                $"volume {volume.Name} cannot be resized: it is the parent of {child.Name}. Resize that volume instead.");
         }
         if (work.IsMerging(volume))
         {
-            throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent. 'spm journal show' shows what it waits for.");
+            throw Refusal.Unavailable(
+                $"volume {volume.Name} is being merged into its parent. 'spm journal show' shows what the merge is waiting for.");
         }
-        ImageWork.RefuseOverfull(volume, "is not resized", slot => Resized(slot, capacity));
+        ImageWork.RefuseOverfull(volume, "cannot be resized", slot => Resized(slot, capacity));
         using var promised = work.Promise(volume.Uuid, CowSizes.MaximumBytes(capacity, work.ExtentBytes), $"volume {volume.Name} was not resized");
         var operation = await work.BeginAsync(OperationKind.Resize, id, volume, capacity);
         try
@@ -60,7 +62,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         {
             try
             {
-                ImageWork.RefuseOverfull(volume, "is not resized", now => Resized(now, operation.ToBytes));
+                ImageWork.RefuseOverfull(volume, "cannot be resized", now => Resized(now, operation.ToBytes));
                 var has = await tool.ResizeAsync(work.Layer(volume), operation.ToBytes, work.MayWrite, stop);
                 volume = await work.WriteSlotAsync(volume, now => Resized(now, has));
             }
@@ -80,23 +82,26 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
 
     public static void Check(VolumeInfo volume, long capacityBytes)
     {
-        var slot = ImageWork.Usable(volume, "is not resized").Slot!;
+        var slot = ImageWork.Usable(volume, "cannot be resized").Slot!;
         if (slot.Format == VolumeFormat.Raw)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is raw: 'spm volume extend' makes its disk larger.");
+            throw Refusal.Conflict($"volume {volume.Name} is raw: use 'spm volume extend' to enlarge it.");
         }
         if (slot.Role == VolumeRole.Shared)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is a template: volumes made from it rely on it not changing.");
+            throw Refusal.Conflict($"volume {volume.Name} is a template: volumes created from it rely on it not changing.");
         }
         if (capacityBytes <= 0 || capacityBytes > DomainLimits.LargestDiskBytes)
         {
-            throw Refusal.Invalid($"a virtual size of {capacityBytes} bytes is not possible; up to {SizeText.Format(DomainLimits.LargestDiskBytes)} are.");
+            throw Refusal.Invalid(
+                $"a virtual size of {capacityBytes} bytes is out of range; " +
+                $"the maximum is {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
         }
         if (CowSizes.RoundCapacity(capacityBytes) < slot.CapacityBytes)
         {
             throw Refusal.Conflict(
-                $"volume {volume.Name} has {SizeText.Format(slot.CapacityBytes)}; it is not made smaller, since the guest's data behind {SizeText.Format(capacityBytes)} would be lost.");
+                $"volume {volume.Name} has a virtual size of {SizeText.Format(slot.CapacityBytes)} and cannot be shrunk: " +
+                $"the guest's data beyond {SizeText.Format(capacityBytes)} would be lost.");
         }
     }
 }

@@ -23,7 +23,9 @@ sealed record ImageSource(string Name, DiskFormat Format, IImageFile File, long 
     /// <exception cref="Refusal">A running guest has it.</exception>
     public static async Task<ImageSource> OpenStillAsync(string name, DiskFormat format, IImageFile file) => file.TryKeepWritersAway()
         ? await OpenAsync(name, format, file)
-        : throw Refusal.Conflict($"{name} is not imported: a running guest, or another program of QEMU, has it open for writing, and what that writes meanwhile would be missing. End it first; nothing was written.");
+        : throw Refusal.Conflict(
+            $"{name} cannot be imported: a running guest or another QEMU program has it open for writing, so the copy would miss later " +
+            "writes. Stop that program first; nothing was written.");
 
     /// <summary>Asked when all was read, before anybody sees the copy.</summary>
     /// <exception cref="Refusal">It is not what it was.</exception>
@@ -31,7 +33,9 @@ sealed record ImageSource(string Name, DiskFormat Format, IImageFile File, long 
     {
         if (File.HasChanged)
         {
-            throw Refusal.Conflict($"{Name} was changed by another program while it was imported, so the copy is not kept. End what writes it, then import it again.");
+            throw Refusal.Conflict(
+                $"{Name} was modified by another program during the import, so the copy was discarded. " +
+                "Stop that program, then import it again.");
         }
     }
 

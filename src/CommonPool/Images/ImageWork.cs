@@ -86,7 +86,9 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     {
         if (!fence.MayWrite())
         {
-            throw Refusal.Unknown($"this host stopped being SPM ({fence.ClosedBecause ?? "its deadline passed"}) while it worked on volume {volume}. Try again: that is harmless, and the current SPM completes it.");
+            throw Refusal.Unknown(
+                $"this host stopped being SPM ({fence.ClosedBecause ?? "its deadline passed"}) during an operation on volume {volume}. " +
+                "It is safe to retry; the current SPM will complete the operation.");
         }
     }
 
@@ -104,7 +106,9 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <summary>The guarded-operation rule: asked under the locks, where nobody else changes the volume.</summary>
     public static VolumeInfo Expect(VolumeInfo volume, int? generation) => generation is null || volume.Slot?.Generation == generation
         ? volume
-        : throw Refusal.Conflict($"volume {volume.Name} has generation {volume.Slot?.Generation.ToString() ?? "?"}, not {generation}: it was changed meanwhile, or this request was already carried out. Check the volume, then use its current generation.");
+        : throw Refusal.Conflict(
+            $"volume {volume.Name} has generation {volume.Slot?.Generation.ToString() ?? "?"}, not {generation}: it was changed in the " +
+            "meantime, or this request has already been executed. Check the volume, then use its current generation.");
 
     /// <summary>Whoever named a generation is not done twice.</summary>
     public static VolumeSlot Raise(VolumeSlot slot, int? expected) => expected is null ? slot : slot.WithNextGeneration();
@@ -128,8 +132,8 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
         if (change(slot).Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
         {
             throw Refusal.Conflict(
-                $"volume {volume} {what}: what has to be said of it then does not fit its slot any more ({Explanation.Of(error, "")}). "
-                + $"Give it a shorter name with 'spm volume rename {volume} NAME', then ask again. Nothing was changed.");
+                $"volume {volume} {what}: its updated metadata would not fit in its slot ({Explanation.Of(error, "")}). " +
+                $"Give it a shorter name with 'spm volume rename {volume} NAME', then try again. Nothing was changed.");
         }
     }
 
@@ -140,5 +144,5 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
 
     public static VolumeInfo Cow(VolumeInfo volume, string what) => volume.Slot is { Format: VolumeFormat.Cow }
         ? volume
-        : throw Refusal.Conflict($"volume {volume.Name} {what}: it is raw, and a raw volume has its disk's size.");
+        : throw Refusal.Conflict($"volume {volume.Name} {what}: it is raw, and a raw volume always occupies its full virtual size.");
 }

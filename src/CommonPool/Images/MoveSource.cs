@@ -42,10 +42,11 @@ abstract class MoveSource(ImageWork work) : IMoveSource
             left = describe(work.Find(leaving.Volumes[0].Uuid)!) with { State = "moved" };
             await departure.RunAsync(leaving, work.MayWrite, stop);
         });
-        return had ? left! : throw Refusal.NotFound($"volume {reference} was deleted just now.");
+        return had ? left! : throw Refusal.NotFound($"volume {reference} has just been deleted.");
     }
 
-    public static Task<VolumeReply> LeftBefore(Guid volume) => throw Refusal.Conflict($"this request moved volume {volume} to another domain before. Use a new request id.");
+    public static Task<VolumeReply> LeftBefore(Guid volume) => throw Refusal.Conflict(
+        $"this request has already moved volume {volume} to another domain. Use a new request id.");
 
     public async Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy)
     {
@@ -88,20 +89,24 @@ abstract class MoveSource(ImageWork work) : IMoveSource
     /// <summary>The volume and all below it, if nobody else is read through any of them.</summary>
     IReadOnlyList<VolumeInfo> Movable(VolumeInfo leaf)
     {
-        var chain = work.Chain(ImageWork.Usable(leaf, "is not moved"));
+        var chain = work.Chain(ImageWork.Usable(leaf, "cannot be moved"));
         foreach (var (layer, above) in chain.Zip(chain.Prepend(null)))
         {
             // Its tags stay here.
-            ImageWork.Alone(ImageWork.Usable(layer, $"is below {leaf.Name} and cannot be moved"), "is not moved");
+            ImageWork.Alone(ImageWork.Usable(layer, $"is a backing volume of {leaf.Name} and cannot be moved"), "cannot be moved");
             if (work.ChildrenOf(layer).FirstOrDefault(child => child.Uuid != above?.Uuid) is { } other)
             {
                 throw Refusal.Conflict(above is null
-                    ? $"volume {leaf.Name} is not moved: it is the parent of {other.Name}. Move the volume at the top of the chain; all volumes below it move with it."
-                    : $"volume {leaf.Name} is not moved: {other.Name} depends on {layer.Name}, too. Use 'spm volume export' and 'spm volume import', which make one disk of a chain.");
+                    ? $"volume {leaf.Name} cannot be moved: it is the parent of {other.Name}. Move the volume at the top of the chain; " +
+                      "all volumes below it move with it."
+                    : $"volume {leaf.Name} cannot be moved: {other.Name} also depends on {layer.Name}. " +
+                      "Use 'spm volume export' and 'spm volume import', which flatten the chain into one disk.");
             }
             if (layer.Slot!.Role == VolumeRole.Shared && above is not null)
             {
-                throw Refusal.Conflict($"volume {leaf.Name} is not moved: it depends on the template {layer.Name}, which is not moved. Use 'spm volume export' and 'spm volume import', which make an independent disk.");
+                throw Refusal.Conflict(
+                    $"volume {leaf.Name} cannot be moved: it depends on the template {layer.Name}, which stays in this domain. " +
+                    "Use 'spm volume export' and 'spm volume import', which create an independent disk.");
             }
         }
         return chain;

@@ -40,11 +40,15 @@ abstract class MoveTarget(ImageWork work)
         {
             if (volume.Tags.Initializing)
             {
-                throw Refusal.Unavailable($"an incomplete copy of volume {volume.Name} from an earlier attempt is being deleted in the target domain. Try again in a moment; 'spm journal show' shows what the deletion waits for.");
+                throw Refusal.Unavailable(
+                    $"an incomplete copy of volume {volume.Name} from an earlier attempt is being deleted in the target domain. " +
+                    "Try again in a moment; 'spm journal show' shows what the deletion is waiting for.");
             }
             if (volume.Tags.MovedFrom != from)
             {
-                throw Refusal.Conflict($"the target domain has a volume {volume.Name} already, which did not come from an earlier attempt of this move. It was not changed; delete it first if it is not needed.");
+                throw Refusal.Conflict(
+                    $"the target domain already has a volume {volume.Name}, which does not come from an earlier attempt at this move. " +
+                    "It was not changed; delete it first if it is not needed.");
             }
             await DeleteAsync(volume);
         }
@@ -55,7 +59,8 @@ abstract class MoveTarget(ImageWork work)
         VolumeReference.Resolve(reference, work.Volumes.Where(volume => volume.Tags.MovedFrom == from)) switch
         {
             VolumeResolution.Found found when work.ChildrenOf(found.Volume).Count == 0 => work.Chain(found.Volume),
-            VolumeResolution.Found found => throw Refusal.Conflict($"volume {found.Volume.Name} arrived as a part of a chain; give the volume at the top of it."),
+            VolumeResolution.Found found => throw Refusal.Conflict(
+                $"volume {found.Volume.Name} was moved as part of a chain; specify the volume at the top of the chain."),
             VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),
             _ => null,
         };

@@ -8,7 +8,8 @@ sealed class TimedImage(IImageFile image, TimeSpan limit, TimeProvider clock) : 
     public long SizeBytes => image.SizeBytes;
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) =>
-        clock.GetElapsedTime(began) < limit ? image.ReadAsync(offsetBytes, buffer) : throw new TimeoutException($"it was not read within {limit.TotalSeconds:0.#} s");
+        clock.GetElapsedTime(began) < limit ? image.ReadAsync(offsetBytes, buffer) : throw new TimeoutException(
+            $"the read timed out after {limit.TotalSeconds:0.#} s");
 
     public void Dispose() => image.Dispose();
 }

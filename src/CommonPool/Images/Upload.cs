@@ -54,7 +54,9 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
     {
         if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > sizeBytes - lengthBytes)
         {
-            throw Refusal.OutOfRange($"{lengthBytes} bytes at {offsetBytes} are not inside the announced size of {sizeBytes} bytes ({SizeText.Format(sizeBytes)}). None of them was written.");
+            throw Refusal.OutOfRange(
+                $"{lengthBytes} bytes at {offsetBytes} extend outside the declared size of {sizeBytes} bytes " +
+                $"({SizeText.Format(sizeBytes)}). None of them were written.");
         }
     }
 
@@ -64,7 +66,10 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
         var (received, missing) = Progress;
         if (received < sizeBytes)
         {
-            throw Refusal.Conflict($"{sizeBytes - received} of the announced {sizeBytes} bytes have not come: {string.Join(", ", missing.Select(gap => $"{gap.LengthBytes} at {gap.OffsetBytes}"))}. Send them (zeros, too), or cancel the upload.");
+            throw Refusal.Conflict(
+                $"{sizeBytes - received} of the declared {sizeBytes} bytes have not been received: " +
+                $"{string.Join(", ", missing.Select(gap => $"{gap.LengthBytes} at {gap.OffsetBytes}"))}. " +
+                "Send them (including zeros), or cancel the upload.");
         }
     });
 

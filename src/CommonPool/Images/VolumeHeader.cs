@@ -26,15 +26,20 @@ static class VolumeHeader
             var opened = await Qcow2Image.OpenAsync(image);
             return opened switch
             {
-                { Header.HasDataFile: true } => $"its header says that its data is in another file{Named(opened.Extensions.DataFile)}, which no volume of a pool has. {Origin}",
-                { Extensions.BackingFile: { } below } when !hasParent => $"its header names '{below}' below it, and it has no parent. {Origin}",
-                { Extensions.BackingFile: { } below } when !BackingName.IsVolume(below) => $"its header names '{below}' below it, which is no volume. {Origin}",
+                { Header.HasDataFile: true } =>
+                    $"its header refers to an external data file{Named(opened.Extensions.DataFile)}, which pool volumes never have. " +
+                    $"{Origin}",
+                { Extensions.BackingFile: { } below } when !hasParent =>
+                    $"its header names the backing file '{below}', but the volume has no parent. {Origin}",
+                { Extensions.BackingFile: { } below } when !BackingName.IsVolume(below) =>
+                    $"its header names the backing file '{below}', which is not a volume. {Origin}",
                 _ => null,
             };
         }
         catch (Qcow2Refused gone) when (gone.Fault == Qcow2Fault.NotQcow2)
         {
-            return "its header is gone: other bytes stand where its qcow2 image begins. A program may have opened it as a raw disk and written there. Bring it back from a backup";
+            return "its qcow2 header has been overwritten with other data. A program may have opened it as a raw disk and written to it. " +
+                "Restore it from a backup";
         }
         catch (Qcow2Refused refused)
         {
@@ -42,7 +47,9 @@ static class VolumeHeader
         }
     }
 
-    const string Origin = "A guest, or the pool that it came from, wrote that. Nothing of it is opened: bring it back from a backup, or delete it";
+    const string Origin =
+        "The header was written by a guest, or by the pool that the volume came from. Nothing is opened: " +
+        "restore the volume from a backup, or delete it";
 
     static string Named(string? file) => file is null ? "" : $", '{file}'";
 }

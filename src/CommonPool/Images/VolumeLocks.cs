@@ -27,7 +27,7 @@ sealed class VolumeLocks
                 if (now == Exclusive || (exclusive && now != 0))
                 {
                     mine.Release();
-                    throw Refusal.Conflict($"volume {volume} is being worked on right now; try again in a moment.");
+                    throw Refusal.Conflict($"volume {volume} is busy with another operation; try again in a moment.");
                 }
                 taken[volume] = exclusive ? Exclusive : now + 1;
                 mine.Volumes.Add(volume);

@@ -24,7 +24,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target)
     {
         if (source.Domain == target.Domain)
         {
-            throw Refusal.Conflict($"volume {reference.Trim()} is not moved: source and target are the same domain, {target.Domain}.");
+            throw Refusal.Conflict($"volume {reference.Trim()} cannot be moved: source and target are the same domain, {target.Domain}.");
         }
         IReadOnlyList<MovedVolume>? copied = null;
         IDisposable? locked = null;
@@ -38,7 +38,8 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target)
             foreach (var volume in leaving.Volumes)
             {
                 // As it will stand in the target until it is gone from here.
-                ImageWork.RefuseOverfull(volume.Name, volume.Slot, "is not moved", slot => slot with { Legality = VolumeLegality.Illegal });
+                ImageWork.RefuseOverfull(volume.Name, volume.Slot,
+                    "cannot be moved", slot => slot with { Legality = VolumeLegality.Illegal });
             }
             locked = target.Lock(leaving.Volumes.Select(volume => volume.Uuid));
             await target.TakeBackAsync(source.Domain, leaving.Volumes);
@@ -79,11 +80,13 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target)
             return there;
         }
         var arrived = target.Arrived(source.Domain, reference)
-            ?? throw Refusal.NotFound($"domain {source.Domain} has no volume '{reference.Trim()}', and none of that name is being moved from there to {target.Domain}. 'spm volume list' shows the volumes.");
+            ?? throw Refusal.NotFound(
+                $"domain {source.Domain} has no volume '{reference.Trim()}', and no volume of that name is being moved from there to " +
+                $"{target.Domain}. 'spm volume list' shows the volumes.");
         using var locked = target.Lock(arrived.Select(volume => volume.Uuid));
         // By its uuid: it may have got another alias meanwhile.
         await source.DepartAsync(arrived[0].Name, _ =>
-            throw Refusal.Conflict($"volume {arrived[0].Name} is still in domain {source.Domain}, under another alias. Give its uuid."));
+            throw Refusal.Conflict($"volume {arrived[0].Name} is still in domain {source.Domain}, under another alias. Specify its uuid."));
         return await target.SettleAsync(arrived);
     }
 
@@ -102,7 +105,10 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target)
         }
         catch (Exception unclear) when (!stays && unclear is Refusal or IOException)
         {
-            throw Refusal.Unknown($"the move of volume {copied[0].Name} did not end: {why.Message} The copy in domain {target.Domain} is complete but not used yet, because it is unknown whether domain {source.Domain} still has the volume: {unclear.Message} Try again to continue the move.");
+            throw Refusal.Unknown(
+                $"the move of volume {copied[0].Name} did not complete: {why.Message} The copy in domain {target.Domain} is complete but " +
+                $"not in use yet, because it is unknown whether domain {source.Domain} still has the volume: " +
+                $"{unclear.Message} Try again to continue the move.");
         }
     }
 

@@ -47,7 +47,9 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
     {
         if (work.Find(asked.Volume) is { Tags.Initializing: false } there && there.Mark != mark)
         {
-            throw Refusal.Conflict($"volume {asked.Volume} exists in the other pool already. If a former move left it there, delete the one that no guest has used since.");
+            throw Refusal.Conflict(
+                $"volume {asked.Volume} already exists in the other pool. " +
+                "If an earlier move left it there, delete the copy that no guest has used since.");
         }
         // QEMU writes all of a raw target.
         await create(new CreateVolumeRequest($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true), slot => mark.On(slot with { Description = asked.Description }));
@@ -58,7 +60,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
         using var locked = work.Locks.Take([uuid]);
         if (await UsedAsync(uuid, mark) is var disk && disk.Mark != mark)
         {
-            RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "is not moved"));
+            RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "cannot be moved"));
             await MarkAsync(disk, mark.On);
         }
     }
@@ -68,7 +70,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
         using var locked = work.Locks.Take([asked.Volume]);
         if (await UsedAsync(asked.Volume, mark) is var disk && disk.Mark?.Operation != mark.Operation)
         {
-            ImageResize.Check(SnapshotList.Top(disk, work.Volumes, "is not resized"), asked.SizeBytes);
+            ImageResize.Check(SnapshotList.Top(disk, work.Volumes, "cannot be resized"), asked.SizeBytes);
             var capacity = CowSizes.RoundCapacity(asked.SizeBytes);
             using var promised = work.Promise(disk.Uuid, CowSizes.MaximumBytes(capacity, work.ExtentBytes), $"volume {disk.Name} was not resized");
             await MarkAsync(disk, slot => (mark with { Text = $"{slot.CapacityBytes}" }).On(slot with { CapacityBytes = capacity }).WithNextGeneration());
@@ -79,7 +81,8 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
     {
         using var locked = work.LockLeaving(work.Find($"{asked.Volume}"));
         var upper = await UsedAsync(asked.Volume, mark);
-        var lower = work.Chain(upper).ElementAtOrDefault(1) ?? throw Refusal.Conflict($"volume {upper.Name} is not merged: it has no parent.");
+        var lower = work.Chain(upper).ElementAtOrDefault(1) ?? throw Refusal.Conflict(
+            $"volume {upper.Name} cannot be merged: it has no parent.");
         VolumeSlot Prepared(VolumeSlot slot)
         {
             slot = asked.DeletesSnapshot && !slot.IsSnapshot() ? slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds) : slot;
@@ -89,7 +92,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
         if (upper.Mark?.Operation != mark.Operation)
         {
             CheckJoin(upper, lower, asked.Pulls);
-            ImageWork.RefuseOverfull(lower, "takes no merge", slot => Prepared(slot).WithPartOf(upper.Uuid));
+            ImageWork.RefuseOverfull(lower, "cannot be a merge target", slot => Prepared(slot).WithPartOf(upper.Uuid));
             await MarkAsync(upper, (asked.Pulls ? mark with { Kind = LiveKind.Pull, Text = lower.Name }
                 : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" }).On);
         }
@@ -105,17 +108,19 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
 
     void CheckJoin(VolumeInfo upper, VolumeInfo lower, bool pulls)
     {
-        ImageWork.Usable(lower, "is not merged");
+        ImageWork.Usable(lower, "cannot be merged");
         if (pulls)
         {
-            ImageWork.Alone(ImageWork.Usable(upper, "is not merged"), "is not merged");
+            ImageWork.Alone(ImageWork.Usable(upper, "cannot be merged"), "cannot be merged");
             RefuseOverHalfMerged(lower);
             return;
         }
         ImageMerge.Check(work, upper);
         if (lower.Slot is { Format: VolumeFormat.Raw } raw && raw.CapacityBytes < upper.Slot!.CapacityBytes)
         {
-            throw Refusal.Conflict($"volume {upper.Name} is not merged: its disk is larger than its raw parent. With --pull the parent is written into it instead.");
+            throw Refusal.Conflict(
+                $"volume {upper.Name} cannot be merged: its virtual size is larger than its raw parent. " +
+                "Use --pull to copy the parent's data into it instead.");
         }
     }
 
@@ -130,7 +135,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
 
     Task<VolumeInfo> MarkAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
     {
-        ImageWork.RefuseOverfull(volume, "is not changed", slot => change(slot).Longest());
+        ImageWork.RefuseOverfull(volume, "cannot be changed", slot => change(slot).Longest());
         return work.WriteSlotAsync(volume, change);
     }
 
@@ -139,6 +144,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
     {
         var volume = work.Find($"{uuid}");
         await work.RefreshAsync(volume);
-        return (await work.UsersAsync(volume)).Contains(mark.Host) ? work.Find($"{uuid}") : throw Refusal.Conflict($"volume {uuid} is not active on host id {mark.Host} any more.");
+        return (await work.UsersAsync(volume)).Contains(mark.Host) ? work.Find($"{uuid}") : throw Refusal.Conflict(
+            $"volume {uuid} is no longer active on host id {mark.Host}.");
     }
 }

@@ -16,9 +16,11 @@ static class LiveMarks
 
     public static string Describe(LiveMark mark) => mark switch
     {
-        { Kind: LiveKind.Unknown } => "a later version of this program works on it",
-        { Host: 0 } => "a snapshot of its disk is being taken or reverted to. The SPM ends that by itself",
-        _ => $"it is part of task {mark.Task} of host id {mark.Host}, which has not ended. 'spm task show {mark.Task}' says what it waits for. If that host is dead, 'spm host confirm-dead' lets the SPM end it",
+        { Kind: LiveKind.Unknown } => "a newer version of this program is operating on it",
+        { Host: 0 } => "its disk is being snapshotted or reverted to a snapshot. The SPM finishes this automatically",
+        _ =>
+            $"it is in use by task {mark.Task} of host id {mark.Host}, which has not finished. 'spm task show {mark.Task}' shows what " +
+            "the task is waiting for. If that host is dead, 'spm host confirm-dead' lets the SPM finish the task",
     };
 
     /// <summary>The volumes that a guest may write for as long as the operation is open, the uppermost first.</summary>
@@ -42,7 +44,7 @@ static class LiveMarks
         {
             if ((await work.UsersAsync(other)).Count > 0)
             {
-                Unmarked(volume, "is not deleted");
+                Unmarked(volume, "cannot be deleted");
             }
         }
     }
@@ -52,7 +54,7 @@ static class LiveMarks
     {
         if (all.FirstOrDefault(volume => volume.Mark is not null) is { } marked)
         {
-            throw Refusal.Conflict($"{what}: an operation on volume {marked.Name} has not ended. Start a node, which ends it.");
+            throw Refusal.Conflict($"{what}: an operation on volume {marked.Name} has not finished. Start a node to finish it.");
         }
     }
 }

@@ -39,7 +39,7 @@ sealed class LiveOperations
     {
         if (!LiveMark.TryParseTask(step.Task, out var host, out var operation))
         {
-            throw Refusal.Invalid("'task' is not the id of a guest's task.");
+            throw Refusal.Invalid("'task' is not the id of a guest task.");
         }
         await AloneAsync(() =>
         {
@@ -107,7 +107,7 @@ sealed class LiveOperations
                 // Whatever it is: one operation that cannot be ended must not cost the pool its SPM.
                 if (waitsFor.GetValueOrDefault(operation) != later.Message)
                 {
-                    log.Warn($"operation {operation:x16} was interrupted and waits: {waitsFor[operation] = later.Message}");
+                    log.Warn($"operation {operation:x16} was interrupted and is waiting: {waitsFor[operation] = later.Message}");
                 }
             }
         }
@@ -119,10 +119,10 @@ sealed class LiveOperations
     {
         if (await FindUsedAsync(operation) is { } used)
         {
-            throw Refusal.Conflict($"volume {used.Name} is still active on a host. 'spm volume info {used.Name}' names it.");
+            throw Refusal.Conflict($"volume {used.Name} is still active on a host. 'spm volume info {used.Name}' shows which one.");
         }
         await conclusion.EndAsync(operation, LiveEnding.Abandoned);
-        log.Say($"operation {operation:x16} was interrupted and has been ended by its verdict");
+        log.Say($"operation {operation:x16} was interrupted and has been resolved according to its commit decision");
     }
 
     async Task<VolumeInfo?> FindUsedAsync(ulong operation)

@@ -44,28 +44,33 @@ static class SnapshotList
         return Pairs(chain).Where(pair => wanted is not null && (SnapshotLabel.NameOf(pair.Lower) == wanted || pair.Lower.Alias == wanted || pair.Lower.Name.Equals(wanted, StringComparison.OrdinalIgnoreCase))).ToList() switch
         {
             [var only] => only,
-            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list' shows those that it has."),
-            _ => throw Refusal.Invalid($"several snapshots of disk '{disk}' are called '{wanted}'. Give the uuid of one, as 'spm snapshot list' shows it."),
+            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list' shows its snapshots."),
+            _ => throw Refusal.Invalid(
+                $"several snapshots of disk '{disk}' are named '{wanted}'. Specify one by its uuid, as shown by 'spm snapshot list'."),
         };
     }
 
     /// <param name="what">What gets the name.</param>
     public static string Checked(string? name, string what) =>
         name?.Trim() is { Length: > 0 and <= LongestName } plain && plain is not ("." or "..") && !plain.Any(c => c is '/' or '@' || char.IsControl(c)) ? plain
-        : throw Refusal.Invalid($"the name of a {what} is one line of 1 to {LongestName} characters, without '/' and '@', and not only dots. Choose another one.");
+        : throw Refusal.Invalid(
+            $"the name of a {what} must be one line of 1 to {LongestName} characters, without '/' or '@', and not only dots. " +
+            "Choose another name.");
 
     /// <exception cref="Refusal">This disk gets no snapshot of that name.</exception>
     public static void CheckNew(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string name)
     {
-        const string What = "gets no snapshot";
+        const string What = "cannot be snapshotted";
         var chain = ChainOf(Top(disk, all, What), all);
         if (Pairs(chain).Any(pair => SnapshotLabel.NameOf(pair.Lower) == name))
         {
-            throw Refusal.Conflict($"disk '{disk.Alias ?? disk.Name}' has a snapshot '{name}' already. Choose another name, or delete that one.");
+            throw Refusal.Conflict(
+                $"disk '{disk.Alias ?? disk.Name}' already has a snapshot '{name}'. Choose another name, or delete that snapshot.");
         }
         if (chain.Count >= ImageChain.LongestChain)
         {
-            throw Refusal.Conflict($"volume {disk.Name} {What}: its chain has {chain.Count} volumes, the most that is possible. Delete some snapshots.");
+            throw Refusal.Conflict(
+                $"volume {disk.Name} {What}: its chain has {chain.Count} volumes, which is the maximum. Delete some snapshots.");
         }
         // The longest that it will say: as a snapshot that is being merged.
         ImageWork.RefuseOverfull(disk, What, slot => new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, disk.Name).On(
@@ -77,12 +82,16 @@ static class SnapshotList
     {
         foreach (var layer in ChainOf(ImageWork.Usable(disk, what), all).Skip(1))
         {
-            ImageWork.Usable(layer, $"is below {disk.Name}, which {what}");
+            ImageWork.Usable(layer, $"is a backing volume of {disk.Name}, which {what}");
         }
         return disk.Slot!.Role == VolumeRole.Shared
-            ? throw Refusal.Conflict($"volume {disk.Name} {what}: it is a template and never changes. 'spm volume create --parent {disk.Name}' makes a disk from it.")
+            ? throw Refusal.Conflict(
+                $"volume {disk.Name} {what}: it is a template and never changes. " +
+                $"Create a disk from it with 'spm volume create --parent {disk.Name}'.")
             : ImageChain.ChildrenOf(disk.Uuid, all) is [var child, ..]
-            ? throw Refusal.Conflict($"volume {disk.Name} {what}: it is the parent of {child.Name} and does not change. Name the disk that a guest writes.")
+            ? throw Refusal.Conflict(
+                $"volume {disk.Name} {what}: it is the parent of {child.Name} and does not change. " +
+                "Specify the disk that the guest writes to.")
             : disk;
     }
 

@@ -15,7 +15,7 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
         var disks = (asked.With ?? []).Prepend(asked.Volume).Select(name => work.Find(name ?? "")).ToList();
         if (disks.GroupBy(disk => disk.Uuid).FirstOrDefault(same => same.Count() > 1) is { } twice)
         {
-            throw Refusal.Invalid($"volume {twice.Key} is named twice.");
+            throw Refusal.Invalid($"volume {twice.Key} is specified twice.");
         }
         using var locked = work.Locks.Take(disks.Select(disk => disk.Uuid));
         disks = [.. disks.Select(disk => work.Find(disk.Name))];
@@ -40,14 +40,18 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
         var snapshot = SnapshotList.Find(chain, asked.Snapshot).Lower;
         var newer = chain.TakeWhile(layer => layer.Uuid != snapshot.Uuid).ToList();
         using var locked = work.Locks.Take(newer.Append(snapshot).Select(layer => layer.Uuid));
-        var disk = SnapshotList.Top(ImageWork.Expect(work.Find(chain[0].Name), asked.ExpectedGeneration), work.Volumes, "is not reverted");
+        var disk = SnapshotList.Top(ImageWork.Expect(work.Find(chain[0].Name), asked.ExpectedGeneration), work.Volumes,
+            "cannot be reverted");
         if ((await work.UsersAsync(disk)).Count > 0)
         {
-            throw Refusal.Conflict($"volume {disk.Name} is not reverted while it is active. Shut its guest down first, then run 'spm volume deactivate'.");
+            throw Refusal.Conflict(
+                $"volume {disk.Name} cannot be reverted while it is active. Shut its guest down first, then run 'spm volume deactivate'.");
         }
         if (newer.Find(layer => work.ChildrenOf(layer).Count > 1) is { } shared)
         {
-            throw Refusal.Conflict($"volume {disk.Name} is not reverted: its newer snapshot '{SnapshotLabel.NameOf(shared)}' would be deleted, and another disk was made from that. Delete that disk first.");
+            throw Refusal.Conflict(
+                $"volume {disk.Name} cannot be reverted: its newer snapshot '{SnapshotLabel.NameOf(shared)}' would be deleted, and " +
+                "another disk was created from that snapshot. Delete that disk first.");
         }
         var mark = new LiveMark(LiveKind.Revert, 0, operation, disk.Name);
         await using var hold = await work.HoldAsync(newer);

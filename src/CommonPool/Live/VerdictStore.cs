@@ -25,7 +25,8 @@ sealed class VerdictStore(ILeaseGround ground)
             var next = new VerdictRecord(ground.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
             if (next.Operations.Count > VerdictRecord.MostOperations)
             {
-                throw Refusal.Unavailable($"{VerdictRecord.MostOperations} operations of this host wait for the SPM. Try again when they have ended.");
+                throw Refusal.Unavailable(
+                    $"{VerdictRecord.MostOperations} operations of this host are waiting for the SPM. Try again when they have finished.");
             }
             var sector = new byte[ground.Layout.SectorSize];
             next.Format(sector);
@@ -42,7 +43,9 @@ sealed class VerdictStore(ILeaseGround ground)
     {
         var (first, second) = (await ReadCopyAsync(host, 0), await ReadCopyAsync(host, 1));
         return first.IsDamaged && second.IsDamaged && !mayBeLost
-            ? throw Refusal.Damaged($"both copies of the verdicts of host id {host} are damaged. Its node writes them anew when it starts and no volume waits for one.")
+            ? throw Refusal.Damaged(
+                $"both copies of the commit decisions of host id {host} are damaged. " +
+                "Its node rewrites them at startup if no volume is waiting for a decision.")
             : new RecordCopies<VerdictRecord>(first.Record, second.Record);
     }
 

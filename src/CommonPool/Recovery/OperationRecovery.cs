@@ -65,7 +65,7 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         try
         {
             var outcome = await rules[operation.Kind].EndAsync(operation);
-            log.Say($"{Describe(operation)} was interrupted and is now {(outcome == OperationOutcome.Done ? "completed" : "undone")}");
+            log.Say($"{Describe(operation)} was interrupted and is now {(outcome == OperationOutcome.Done ? "completed" : "rolled back")}");
             waitsFor.TryRemove(operation.Operation, out _);
         }
         catch (Exception later)
@@ -74,12 +74,12 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
             var why = later is Refusal or IOException ? later.Message : $"{later.GetType().Name}: {later.Message}";
             if (!journal.Open.Contains(operation))
             {
-                log.Warn($"{Describe(operation)} was left open and is taken back: {why}");
+                log.Warn($"{Describe(operation)} was left open and is rolled back: {why}");
             }
             else if (fence.ClosedBecause is null && waitsFor.GetValueOrDefault(operation.Operation) != why)
             {
                 waitsFor[operation.Operation] = why;
-                log.Warn($"{Describe(operation)} was interrupted and waits: {why}");
+                log.Warn($"{Describe(operation)} was interrupted and is waiting: {why}");
             }
         }
         finally

@@ -66,7 +66,9 @@ sealed class LeaseCreation(ILeaseGround ground, PoolFence fence, TimeProvider wa
         {
             var result = await change();
             // R1: the last write was issued in time; whether it also landed before another SPM's is known only if the term still lasts.
-            return fence.MayWrite() ? result : throw Refusal.Unknown("this host stopped being SPM while it changed the index of leases. Look with 'spm lease list' what is there, and try again: that is harmless.");
+            return fence.MayWrite() ? result : throw Refusal.Unknown(
+                "this host stopped being SPM while it was updating the lease index. Check the result with 'spm lease list'; " +
+                "it is safe to retry.");
         }
         finally
         {
@@ -86,11 +88,12 @@ sealed class LeaseCreation(ILeaseGround ground, PoolFence fence, TimeProvider wa
         if (index.Find(name) is { } there)
         {
             LeaseDirectory.Find(index, name);
-            throw Refusal.Conflict($"a lease '{name}' exists already, at byte {XleasesLayout.LeaseOffsetBytes(there)} of the volume 'xleases'.");
+            throw Refusal.Conflict(
+                $"lease '{name}' already exists, at byte {XleasesLayout.LeaseOffsetBytes(there)} of the volume 'xleases'.");
         }
         var capacity = XleasesLayout.Capacity(ground.ExternalLeases.SizeBytes);
         var number = index.FindFree(capacity)
-            ?? throw Refusal.NoSpace($"the volume 'xleases' has room for {capacity} leases, and all are taken.");
+            ?? throw Refusal.NoSpace($"the volume 'xleases' has room for {capacity} leases, and all are in use.");
         await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number) with { IsUpdating = true });
         var offset = XleasesLayout.LeaseOffsetBytes(number);
         await ResourceFormat.InitialiseAsync(area, offset, ground.Geometry, ground.Lockspace, name);
@@ -136,7 +139,8 @@ sealed class LeaseCreation(ILeaseGround ground, PoolFence fence, TimeProvider wa
             }
             records.Add(number, XleasesRecord.Keeping(number));
             unnamed.Add(
-                $"the lease '{name}' at {offset} of the volume 'xleases' has a name that the index cannot store; it cannot be found by name, and its place is kept. Remove it with the program that created it.");
+                $"the lease '{name}' at {offset} of the volume 'xleases' has a name that the index cannot store; " +
+                "it cannot be looked up by name, and its area stays reserved. Remove it with the program that created it.");
         }
         if (records.Values.GroupBy(record => record.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
         {

@@ -19,18 +19,20 @@ sealed class LeaseDirectory(ILeaseGround ground)
         var index = await LeaseIndexStore.ReadAsync(ground);
         return index.Error == XleasesError.None
             ? index
-            : throw Refusal.Damaged($"{ground.Path}: leases cannot be found by name: {LeaseIndexStore.Explain(index.Error)}.");
+            : throw Refusal.Damaged($"{ground.Path}: leases cannot be looked up by name: {LeaseIndexStore.Explain(index.Error)}.");
     }
 
     public static int Find(XleasesIndex index, string name)
     {
         if (index.Find(name) is not { } number)
         {
-            throw Refusal.NotFound($"there is no lease '{name}'. 'spm lease list' shows all leases, 'spm lease create --name {name}' creates it.");
+            throw Refusal.NotFound(
+                $"lease '{name}' does not exist. 'spm lease list' shows all leases; 'spm lease create --name {name}' creates it.");
         }
         return index[number].Record is { IsUpdating: false }
             ? number
-            : throw Refusal.Damaged($"creating or deleting the lease '{name}' did not end; repair the index with 'spm lease rebuild-index'.");
+            : throw Refusal.Damaged(
+                $"the creation or deletion of lease '{name}' did not complete; repair the index with 'spm lease rebuild-index'.");
     }
 
     public async Task<IReadOnlyList<LeaseReply>> ListAsync()
@@ -57,20 +59,23 @@ sealed class LeaseDirectory(ILeaseGround ground)
         var offset = XleasesLayout.LeaseOffsetBytes(number);
         if (record.IsUpdating)
         {
-            return new LeaseReply(record.Name, offset, "updating", null, null, null, null, "creating or deleting it did not end; repair the index with 'spm lease rebuild-index'");
+            return new LeaseReply(record.Name, offset, "updating", null, null, null, null,
+                "its creation or deletion did not complete; repair the index with 'spm lease rebuild-index'");
         }
         var view = await LeaseDump.ResourceAsync(ground.ExternalLeases, offset, ground.Geometry);
         if (view.LeaderError != RecordError.None || view.Leader is not { } leader || !leader.Resource.Means(OvirtSpm.Leases.OnDisk.LeaseName.Of(record.Name)))
         {
             return new LeaseReply(record.Name, offset, "damaged", null, null, null, null,
-                view.LeaderError == RecordError.None ? $"its place holds another lease: '{view.Leader?.Resource}'" : view.LeaderError.Explain());
+                view.LeaderError == RecordError.None
+                    ? $"its area holds another lease: '{view.Leader?.Resource}'" : view.LeaderError.Explain());
         }
         var owner = (int)leader.OwnerId;
         var released = leader.Timestamp == 0
             || leader.WriteId != leader.OwnerId && view.Votes.Any(vote => vote.HostId == owner && vote.Error == RecordError.None && vote.Vote.IsReleased);
         var sharers = view.Votes.Where(vote => vote.Mode.IsShared).ToList();
         var problem = view.Votes.FirstOrDefault(vote => vote.Error != RecordError.None) is { } bad
-            ? $"the vote of host id {bad.HostId} is damaged ({bad.Error}), so no host can take the lease; repair it with 'spm lease repair'" : null;
+            ? $"the vote of host id {bad.HostId} is damaged ({bad.Error}), so no host can acquire the lease; " +
+              "repair it with 'spm lease repair'" : null;
         return released
             ? new LeaseReply(record.Name, offset, sharers.Count > 0 ? "shared" : "free", null, null, null, leader.LeaseVersion, problem)
             : new LeaseReply(record.Name, offset, "held", owner, leader.OwnerGeneration, owner is >= 1 and <= 250 ? nameOf(owner, leader.OwnerGeneration) : null, leader.LeaseVersion, problem);

@@ -52,7 +52,8 @@ internal sealed class HostIdJoin(
         }
         else if (now != seen)
         {
-            return Busy(now, "its holder renewed it while this host watched" + (isOurName ? ", and has this host's own name: a copied machine needs an /etc/machine-id of its own" : ""));
+            return Busy(now, "its holder renewed it while this host was watching" + (isOurName
+                ? ", and has the same name as this host: a cloned host needs its own /etc/machine-id" : ""));
         }
 
         var dead = isOurName ? LeaseTiming.CopyShowsAfter(OnDiskTimeout(now)) : timing.DeadAfter(OnDiskTimeout(now), watchdogTimeoutOf(hostId, now.OwnerGeneration));
@@ -104,13 +105,14 @@ internal sealed class HostIdJoin(
     {
         if (now != Written)
         {
-            return Busy(now, "another host wrote its name into the sector while this host joined");
+            return Busy(now, "another host wrote its name into the sector while this host was joining");
         }
 
         if (askedAt - IssuedAt >= timing.Expiry)
         {
             return new JoinEffect.Done(new JoinOutcome.IoFailed(
-                $"joining host id {hostId} took longer than its own lease lasts ({timing.Expiry.TotalSeconds:0} s); check the storage and try again"));
+                $"joining host id {hostId} took longer than its lease lasts ({timing.Expiry.TotalSeconds:0} s); " +
+                "check the storage and try again"));
         }
 
         // The record on disk asked for a longer wait than our own lease lasts: renew meanwhile, or others see us dead.

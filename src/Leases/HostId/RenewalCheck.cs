@@ -23,8 +23,8 @@ internal static class RenewalCheck
 
         return lastWriteSucceeded && now != written
             ? new LeaseLost(LeaseLostReason.SectorDamaged,
-                $"the sector of host id {written.OwnerId} holds timestamp {now.Timestamp}, this process wrote {written.Timestamp}: another process writes it, too; "
-                + "stop the second process that uses this host id")
+                $"the sector of host id {written.OwnerId} holds timestamp {now.Timestamp}, but this process wrote {written.Timestamp}: " +
+                "another process is also writing it; stop the second process that uses this host id")
             : null;
     }
 

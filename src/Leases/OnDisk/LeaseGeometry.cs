@@ -35,8 +35,9 @@ public readonly record struct LeaseGeometry
     /// <exception cref="ArgumentException">The pair is none of the five of the format.</exception>
     public static LeaseGeometry For(int sectorSize, int alignBytes) => TryFor(sectorSize, alignBytes, out var geometry)
         ? geometry
-        : throw new ArgumentException($"sector size {sectorSize} with areas of {alignBytes} bytes is no lease geometry; "
-            + "use 512 with 1 MiB, or 4096 with 1, 2, 4 or 8 MiB");
+        : throw new ArgumentException(
+            $"sector size {sectorSize} with areas of {alignBytes} bytes is not a valid lease geometry; " +
+            "use 512 with 1 MiB, or 4096 with 1, 2, 4 or 8 MiB");
 
     public static bool TryFor(int sectorSize, int alignBytes, out LeaseGeometry geometry)
     {
@@ -82,5 +83,5 @@ public readonly record struct LeaseGeometry
 
     private int Checked(int hostId) => hostId >= 1 && hostId <= MaxHosts
         ? hostId
-        : throw new ArgumentOutOfRangeException(nameof(hostId), hostId, $"host ids go from 1 to {MaxHosts} in this geometry");
+        : throw new ArgumentOutOfRangeException(nameof(hostId), hostId, $"host ids range from 1 to {MaxHosts} in this geometry");
 }

@@ -17,7 +17,8 @@ public struct LeaseName : IEquatable<LeaseName>
         var bytes = Encoding.UTF8.GetBytes(text);
         if (bytes.Length is 0 or > SizeBytes || bytes.AsSpan().Contains((byte)0))
         {
-            throw new ArgumentException($"'{text}' cannot be a lease name: 1 to {SizeBytes} bytes of UTF-8 without zero bytes are needed", nameof(text));
+            throw new ArgumentException(
+                $"'{text}' is not a valid lease name: use 1 to {SizeBytes} bytes of UTF-8 without zero bytes", nameof(text));
         }
 
         return FromBytes(bytes);

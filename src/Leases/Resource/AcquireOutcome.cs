@@ -14,7 +14,8 @@ public abstract record AcquireOutcome
     {
         Acquired => "it is held",
         OwnedByLiveHost live => $"host id {live.OwnerId} holds it",
-        OwnerMayLive maybe => $"host id {maybe.OwnerId} held it last, and is proven dead in {maybe.Remaining.TotalSeconds:0} s at the latest",
+        OwnerMayLive maybe =>
+            $"host id {maybe.OwnerId} held it last, and will be proven dead in at most {maybe.Remaining.TotalSeconds:0} s",
         SharedByLiveHosts shared => $"hosts share it: {string.Join(", ", shared.HostIds)}",
         Refused refused => $"{refused.Text} (byte {refused.SectorOffsetBytes} of its area)",
         LostHostId lost => lost.Text,

@@ -25,7 +25,7 @@ public sealed partial class ResourceLease
                     return Refused(RecordError.WrongOwner, lease.geometry.VoteOffset(keeper.HostId));
                 default:
                     return await RetractAsync() is { } failure ? Unknown(failure)
-                        : mayOwn ? Unknown("other hosts won the ballots, but the lease named this host as its owner")
+                        : mayOwn ? Unknown("other hosts won the ballots, but the lease recorded this host as its owner")
                         : new AcquireOutcome.Contended($"other hosts won {options.MaxBallots} ballots for '{lease.resource}'; try again");
             }
         }
@@ -46,12 +46,13 @@ public sealed partial class ResourceLease
                 Volatile.Write(ref lease.held, mine with { IsGivenBack = true });
                 if (await lease.ReleaseInsideAsync() is not ReleaseOutcome.Released)
                 {
-                    return Unknown("other hosts hold it shared, and this host could not give its own hold back");
+                    return Unknown("other hosts hold it in shared mode, and this host could not release its own hold");
                 }
 
                 Begin();
                 mayOwn = false;
-                return failure is not null ? new AcquireOutcome.IoFailed($"taking '{lease.resource}': {failure}") : await SharedAsync(sharing!);
+                return failure is not null ? new AcquireOutcome.IoFailed(
+                    $"acquiring '{lease.resource}': {failure}") : await SharedAsync(sharing!);
             }
 
             if (!Alive())
@@ -83,7 +84,7 @@ public sealed partial class ResourceLease
             var after = judging ? steps : steps.Failed();
             if (!after.ProposalIsOut)
             {
-                return mayOwn ? Unknown(failure) : new AcquireOutcome.IoFailed($"taking '{lease.resource}': {failure}");
+                return mayOwn ? Unknown(failure) : new AcquireOutcome.IoFailed($"acquiring '{lease.resource}': {failure}");
             }
 
             // Our proposal is on the disk: rivals may make us owner without telling us. Only the leader or another ballot has the answer.
@@ -127,8 +128,10 @@ public sealed partial class ResourceLease
         private AcquireOutcome.Refused Refused(RecordError error, long offset) => new(error, offset,
             $"resource '{lease.resource}' of lockspace '{keeper.Lockspace}', byte {offset} of its area: {error.Explain()}");
 
-        private AcquireOutcome.Unknown Unknown(string failure) => new($"it is not known whether this host holds '{lease.resource}': {failure}; acquire it again to find out");
+        private AcquireOutcome.Unknown Unknown(string failure) => new(
+            $"it is unknown whether this host holds '{lease.resource}': {failure}; acquire it again to find out");
 
-        private AcquireOutcome.LostHostId Lost() => new($"host id {keeper.HostId} generation {generation} is not this host's any more; no lease was granted");
+        private AcquireOutcome.LostHostId Lost() => new(
+            $"host id {keeper.HostId} generation {generation} no longer belongs to this host; no lease was granted");
     }
 }

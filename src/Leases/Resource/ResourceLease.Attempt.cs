@@ -26,7 +26,8 @@ public sealed partial class ResourceLease
         {
             if (await lease.EarlierWritesAsync() is { } late)
             {
-                return new AcquireOutcome.IoFailed($"'{lease.resource}' cannot be taken while an earlier write of this host has not returned: {late}");
+                return new AcquireOutcome.IoFailed(
+                    $"'{lease.resource}' cannot be acquired while an earlier write by this host is still in flight: {late}");
             }
 
             Begin();
@@ -41,7 +42,7 @@ public sealed partial class ResourceLease
                 if (stop.IsCancellationRequested && steps.Phase is AcquirePhase.ReadAll or AcquirePhase.JudgeOwner or AcquirePhase.ReadLeader)
                 {
                     return await RetractAsync() is { } ghost ? Unknown(ghost)
-                        : mayOwn ? Unknown("stopped while the lease named this host as its owner")
+                        : mayOwn ? Unknown("stopped while the lease recorded this host as its owner")
                         : throw new OperationCanceledException(stop);
                 }
 

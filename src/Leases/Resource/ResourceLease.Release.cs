@@ -185,11 +185,11 @@ public sealed partial class ResourceLease
         leader.OwnerId == (ulong)keeper.HostId && leader.OwnerGeneration == ours.Generation;
 
     private ReleaseOutcome.IoFailed IoFailed(string failure) =>
-        new($"giving back '{resource}': {failure}; release again, or leave the host id to expire");
+        new($"releasing '{resource}': {failure}; release it again, or let the host id expire");
 
     private ReleaseOutcome.LostHostId Lost()
     {
         Volatile.Write(ref held, null);
-        return new($"'{resource}' was not given back: this host's deadline passed. Other hosts wait until this host is proven dead");
+        return new($"'{resource}' was not released: this host's deadline passed. Other hosts wait until this host is proven dead");
     }
 }

@@ -118,7 +118,7 @@ public sealed partial class ResourceLease
             : (RecordError.None, null, failure);
     }
 
-    private const string StillOut = "an earlier write of this host to the same sector has not returned and could undo this one";
+    private const string StillOut = "an earlier write by this host to the same sector is still in flight and could overwrite this one";
 
     /// <returns>Null when it is durable. After a failure it may or may not have landed.</returns>
     private async ValueTask<string?> WriteVoteAsync(BallotBlock vote)

@@ -11,9 +11,9 @@ public abstract record EditOutcome
     public sealed override string ToString() => this switch
     {
         Done => "done",
-        AlreadyThere => "it is so already",
-        NotFound missing => $"there is no volume '{missing.Name}'",
-        Exists other => $"there is a volume '{other.Name}' already",
+        AlreadyThere => "no change is needed",
+        NotFound missing => $"volume '{missing.Name}' does not exist",
+        Exists other => $"volume '{other.Name}' already exists",
         NoSpace full => $"{full.NeededExtents} extents are needed, {full.FreeExtents} are free",
         Refused refused => refused.Reason,
         _ => throw new InvalidOperationException("a closed set of outcomes"),

@@ -148,7 +148,7 @@ internal sealed class FreeSpace
         var next = this;
         if (Containing(freed.PvIndex, freed.Start) is not null || Following(freed.PvIndex, freed.Start) is { } later && later.Start < freed.End)
         {
-            throw new InvalidOperationException($"{freed} is free already");
+            throw new InvalidOperationException($"{freed} is already free");
         }
         if (freed.Start > 0 && Containing(freed.PvIndex, freed.Start - 1) is { } before)
         {

@@ -27,7 +27,7 @@ public sealed partial class VolumeGroupDraft
         if (id.IsEmpty || layout.Count is < 1 or > uint.MaxValue || layout.StartBytes % 512 != 0 || layout.DeviceBytes % 512 != 0
             || layout.StartBytes + (layout.Count * From.ExtentSizeBytes) > layout.DeviceBytes)
         {
-            return new EditOutcome.Refused($"a physical volume with {layout} and uuid '{id}' is not possible");
+            return new EditOutcome.Refused($"a physical volume with {layout} and uuid '{id}' is not valid");
         }
         var number = pvs.Length;
         while (pvs.Any(pv => pv.SectionName == $"pv{number}"))

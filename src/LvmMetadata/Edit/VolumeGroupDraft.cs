@@ -72,7 +72,7 @@ public sealed partial class VolumeGroupDraft
         }
         if (id.IsEmpty || !IsNew(id))
         {
-            return new EditOutcome.Refused($"another volume has the uuid {id}, or it is empty; give a fresh one");
+            return new EditOutcome.Refused($"another volume has the uuid {id}, or it is empty; use a new one");
         }
         if (Uncountable() is { } refused)
         {
@@ -139,7 +139,9 @@ public sealed partial class VolumeGroupDraft
         }
         if (there is null ? GroupRules.NewVolumeNameProblem(From.Name, name) is not null || id.IsEmpty || !IsNew(id) : there.EditRefusal is not null || there.Uuid != id)
         {
-            return new EditOutcome.Refused($"volume '{name}' ({id}) cannot be given extents: another one has its name or uuid, or it is of a type that this program does not change");
+            return new EditOutcome.Refused(
+                $"extents cannot be allocated to volume '{name}' ({id}): another volume has the same name or uuid, or this program " +
+                "cannot modify its type");
         }
         var (wanted, after) = (tags.Distinct().ToImmutableArray(), free);
         foreach (var run in runs)
@@ -152,7 +154,7 @@ public sealed partial class VolumeGroupDraft
         }
         if (runs.Count == 0 || TagsProblem(wanted) is not null)
         {
-            return new EditOutcome.Refused($"volume '{name}': no extents were given, or tags that LVM does not allow");
+            return new EditOutcome.Refused($"volume '{name}': no extents were specified, or it has tags that LVM does not allow");
         }
         var next = there is null
             ? NewLinearVolume.Make(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, [.. runs], wanted, createdAt, host, nextOrdinal++)
@@ -172,7 +174,7 @@ public sealed partial class VolumeGroupDraft
         }
         if (newExtentCount < 1)
         {
-            return new EditOutcome.Refused($"a volume has at least 1 extent, not {newExtentCount}; remove it instead");
+            return new EditOutcome.Refused($"a volume must have at least 1 extent, not {newExtentCount}; remove it instead");
         }
         if (newExtentCount >= volume.ExtentCount)
         {
@@ -249,7 +251,8 @@ public sealed partial class VolumeGroupDraft
         }
         if (!next.Where(EpochTag.Is).SequenceEqual(tags.Where(EpochTag.Is)))
         {
-            return new EditOutcome.Refused($"tags that begin with {VolumeGroup.EpochTagPrefix} are written by the commit itself; leave them out");
+            return new EditOutcome.Refused(
+                $"tags that begin with {VolumeGroup.EpochTagPrefix} are written by the commit itself; omit them");
         }
         if (next.SequenceEqual(tags))
         {
@@ -322,7 +325,8 @@ public sealed partial class VolumeGroupDraft
     }
 
     private EditOutcome? Uncountable() => From.Interior.UncountableVolume is { } volume
-        ? new EditOutcome.Refused($"volume '{volume}' uses extents in a way that this program does not know, so it cannot tell which extents are free; use lvm2")
+        ? new EditOutcome.Refused(
+            $"volume '{volume}' uses extents in an unsupported way, so the free extents cannot be determined; use lvm2")
         : null;
 
     private bool IsNew(LvmUuid id)
@@ -354,6 +358,6 @@ public sealed partial class VolumeGroupDraft
 
     private string? SizeProblem(long extents) =>
         extents is < 1 or > uint.MaxValue || extents > long.MaxValue / From.ExtentSizeBytes
-            ? $"a volume has 1 to {uint.MaxValue} extents, not {extents}"
+            ? $"a volume must have 1 to {uint.MaxValue} extents, not {extents}"
             : null;
 }

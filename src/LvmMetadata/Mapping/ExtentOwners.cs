@@ -33,13 +33,13 @@ public sealed class ExtentOwners
         var index = group.PhysicalVolumes.IndexOf(group.PhysicalVolumes.FirstOrDefault(one => one.Uuid == pv)!);
         if (index < 0)
         {
-            return $"device {pv} is none of the group's";
+            return $"device {pv} is not in the volume group";
         }
 
         var device = group.PhysicalVolumes[index];
         if (lengthBytes <= 0 || offsetBytes < device.ExtentStartBytes || lengthBytes > device.ExtentStartBytes + (device.ExtentCount * group.ExtentSizeBytes) - offsetBytes)
         {
-            return $"bytes {offsetBytes} to {offsetBytes + lengthBytes} of {device.SectionName} are not for volumes";
+            return $"bytes {offsetBytes} to {offsetBytes + lengthBytes} of {device.SectionName} are outside the data area";
         }
 
         var first = (offsetBytes - device.ExtentStartBytes) / group.ExtentSizeBytes;

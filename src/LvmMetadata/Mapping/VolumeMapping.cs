@@ -16,12 +16,13 @@ public static class VolumeMapping
     {
         if (!volume.IsLinear)
         {
-            throw new ArgumentException($"volume '{volume.Name}' is not linear: where its bytes lie is not one place", nameof(volume));
+            throw new ArgumentException($"volume '{volume.Name}' is not linear: its bytes do not map to a single location", nameof(volume));
         }
         if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > volume.SizeBytes - lengthBytes)
         {
             throw new ArgumentOutOfRangeException(
-                nameof(offsetBytes), $"{lengthBytes} bytes at {offsetBytes} do not lie inside volume '{volume.Name}' of {volume.SizeBytes} bytes");
+                nameof(offsetBytes),
+                    $"{lengthBytes} bytes at {offsetBytes} are outside volume '{volume.Name}' of {volume.SizeBytes} bytes");
         }
         var ranges = new List<PvRange>(1);
         foreach (var segment in volume.Segments)

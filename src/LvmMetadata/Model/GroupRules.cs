@@ -32,7 +32,7 @@ internal static class GroupRules
 
     /// <returns>What is wrong with a group's or volume's name, or null.</returns>
     public static string? NameProblem(string name) =>
-        name.Length is 0 or > MaxNameLength ? $"a name has 1 to {MaxNameLength} characters, '{Short(name)}' has {name.Length}"
+        name.Length is 0 or > MaxNameLength ? $"a name must have 1 to {MaxNameLength} characters, but '{Short(name)}' has {name.Length}"
         : name.AsSpan().ContainsAnyExcept(NameCharacters) ? $"the name '{Short(name)}' has characters other than A-Z a-z 0-9 + _ . -"
         : name[0] == '-' || name is "." or ".." ? $"the name '{name}' may not begin with a hyphen, nor be . or .."
         : null;
@@ -55,7 +55,7 @@ internal static class GroupRules
     /// <summary>lvm2 checks the sum, nobody checks that the device's name fits the kernel: we do.</summary>
     public static string? PairProblem(string group, string volume) =>
         group.Length + volume.Length > MaxNameSum
-            ? $"the names of group and volume together have more than {MaxNameSum} characters: '{group}' and '{volume}'"
+            ? $"the group and volume names together have more than {MaxNameSum} characters: '{group}' and '{volume}'"
             : group.Length + volume.Length + 1 + Hyphens(group) + Hyphens(volume) > MaxDeviceMapperName
                 ? $"the device-mapper name of '{group}' and '{volume}' would have more than {MaxDeviceMapperName} characters (hyphens count twice)"
                 : null;

@@ -75,7 +75,7 @@ internal static class LogicalVolumeParser
         }
         segments = found.DrainToImmutable();
         return segments.Length != expected || expected == 0
-            ? $"{context.Where(node)}: volume '{name}' has {segments.Length} segments, its segment_count says {expected}"
+            ? $"{context.Where(node)}: volume '{name}' has {segments.Length} segments, but its segment_count is {expected}"
             : null;
     }
 
@@ -84,13 +84,14 @@ internal static class LogicalVolumeParser
     {
         if (GroupRules.UnknownWord(status, GroupRules.LvStatusWords) is { } word)
         {
-            return $"volume '{name}' has the status '{GroupRules.Short(word)}', which this program does not know; change it with the tool that created it";
+            return $"volume '{name}' has the unsupported status '{GroupRules.Short(word)}'; change it with the tool that created it";
         }
         foreach (var segment in segments)
         {
             if (!segment.IsLinear)
             {
-                return $"volume '{name}' is of type '{GroupRules.Short(segment.Type)}'; this program changes linear volumes only, use lvm2";
+                return $"volume '{name}' is of type '{GroupRules.Short(segment.Type)}'; " +
+                    "this program modifies only linear volumes, so use lvm2";
             }
         }
         if (!status.Contains("VISIBLE") || status.Contains("LOCKED") || status.Contains("PVMOVE"))

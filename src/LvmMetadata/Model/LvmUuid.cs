@@ -30,7 +30,7 @@ public readonly record struct LvmUuid : IComparable<LvmUuid>
     {
         if (random.Length != Length)
         {
-            throw new ArgumentException($"an LVM uuid is made of {Length} random bytes, not {random.Length}", nameof(random));
+            throw new ArgumentException($"an LVM uuid is built from {Length} random bytes, not {random.Length}", nameof(random));
         }
         Span<byte> characters = stackalloc byte[Length];
         for (var i = 0; i < Length; i++)

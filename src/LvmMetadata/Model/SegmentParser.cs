@@ -35,7 +35,7 @@ internal static class SegmentParser
         }
         if (ParseAreas(context, tree.Find(node, "stripes"u8), stripes) is not { } areas)
         {
-            return $"{context.Where(node)} of volume '{volume}': stripes does not name {stripes} areas";
+            return $"{context.Where(node)} of volume '{volume}': stripes does not list {stripes} areas";
         }
         foreach (var area in areas)
         {

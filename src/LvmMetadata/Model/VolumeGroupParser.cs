@@ -149,7 +149,8 @@ internal static class VolumeGroupParser
                 {
                     if (area.PvIndex < 0 && !byName.ContainsKey(area.Name))
                     {
-                        return $"volume '{volume.Name}' lies on '{area.Name}', which is neither a physical nor a logical volume of the group";
+                        return $"volume '{volume.Name}' is stored on '{area.Name}', which is neither a physical nor a logical volume of " +
+                            "the group";
                     }
                 }
             }

@@ -15,7 +15,7 @@ internal static class WriteRefusals
         _ = tree.TryString(tree.Find(vg, "lock_type"u8), out var lockType);
         if (GroupRules.UnknownWord(status, GroupRules.VgStatusWords) is { } word)
         {
-            return $"the group has the status '{GroupRules.Short(word)}', which this program does not know: a newer tool wrote it, use that one";
+            return $"the group has the unsupported status '{GroupRules.Short(word)}': a newer tool wrote it, so use that tool";
         }
         if (status.Contains("EXPORTED") || (!status.Contains("WRITE") && !flags.Contains("WRITE_LOCKED")))
         {
@@ -23,7 +23,7 @@ internal static class WriteRefusals
         }
         if (status.Contains("CLUSTERED") || status.Contains("SHARED") || lockType is not ("" or "none"))
         {
-            return $"another lock manager guards changes of the group (lock_type '{GroupRules.Short(lockType)}'); ovirt-spm cannot manage it, too";
+            return $"another lock manager controls the group (lock_type '{GroupRules.Short(lockType)}'); ovirt-spm cannot also manage it";
         }
         foreach (var key in (ReadOnlySpan<string>)["id", "seqno", "status", "tags", "flags", "system_id", VolumeGroup.TripwireKey])
         {
@@ -40,7 +40,7 @@ internal static class WriteRefusals
         {
             if (GroupRules.UnknownWord(pv.Status, GroupRules.PvStatusWords) is { } pvWord)
             {
-                return $"physical volume {pv.SectionName} has the status '{GroupRules.Short(pvWord)}', which this program does not know; use a newer tool";
+                return $"physical volume {pv.SectionName} has the unsupported status '{GroupRules.Short(pvWord)}'; use a newer tool";
             }
             if (GroupRules.NameProblem(pv.SectionName) is { } badName)
             {
@@ -114,6 +114,6 @@ internal static class WriteRefusals
     /// <summary>lvm2 from 2.03.28 on jumps to the last brace that stands alone on a line: it must be the group's.</summary>
     private static string? Shape(VolumeGroupSkeleton skeleton) =>
         !skeleton.Close.Span.EndsWith("\n}"u8) || !skeleton.Trailer.Span.StartsWith("\n"u8) || skeleton.Trailer.Span.IndexOf("\n}\n"u8) >= 0
-            ? "the group's closing brace does not stand alone on its line, or is not the last one: newer lvm2 could not read it"
+            ? "the group's closing brace is not on a line of its own, or is not the last one: newer lvm2 could not read it"
             : null;
 }

@@ -35,7 +35,7 @@ public static class BackupText
         }
         if (sections is not [var vg])
         {
-            return sections.Count == 0 ? asOnDisk : $"{sections.Count} volume groups are in it; give a backup of one";
+            return sections.Count == 0 ? asOnDisk : $"it contains {sections.Count} volume groups; specify a backup of a single group";
         }
         var text = new ConfigWriter().Raw(tree.Source.Span[tree[vg].Name..tree[vg].End]).Raw("\n"u8).Raw(around.Written).Raw("\n"u8);
         return VolumeGroup.TryParse(text.ToArray(), out group);

@@ -14,7 +14,7 @@ public abstract record CommitOutcome
     {
         Committed done => $"committed: {done.Group}",
         NotIssued not => $"nothing was written: {not.Reason}",
-        Unknown unknown => $"whether it was written is not known: {unknown.Reason}",
+        Unknown unknown => $"it is unknown whether the write took effect: {unknown.Reason}",
         ForeignWrite foreign => $"another program wrote the metadata: {foreign.Found}",
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };

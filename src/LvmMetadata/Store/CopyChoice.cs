@@ -31,7 +31,9 @@ internal static class CopyChoice
             }
             if (group.Uuid != best.Uuid)
             {
-                problems.Add($"{reports[i].PvName} belongs to volume group '{group.Name}' ({group.Uuid}), not to '{best.Name}' ({best.Uuid}); give the devices of one group");
+                problems.Add(
+                    $"{reports[i].PvName} belongs to volume group '{group.Name}' ({group.Uuid}), not to '{best.Name}' ({best.Uuid}); " +
+                    "specify the devices of a single group");
                 ambiguous = true;
             }
             else if (group.Version < best.Version)

@@ -15,7 +15,8 @@ internal static class CopyReader
         if (area.OffsetBytes % pv.SectorSize != 0 || area.SizeBytes < 2 * MdaHeader.Bytes || area.OffsetBytes > pv.SizeBytes - area.SizeBytes)
         {
             return CopyRead.Bad(new CopyState.BadHeader(
-                $"the label places a metadata area of {area.SizeBytes} bytes at byte {area.OffsetBytes}, which does not fit the device of {pv.SizeBytes} bytes"));
+                $"the label places a metadata area of {area.SizeBytes} bytes at byte {area.OffsetBytes}, which does not fit on the " +
+                $"device of {pv.SizeBytes} bytes"));
         }
         var sector = DiskMemory.Rent(Math.Max(MdaHeader.Bytes, pv.SectorSize));
         var first = await HeaderRead.ReadAsync(pv, area, sector);
@@ -39,7 +40,8 @@ internal static class CopyReader
             }
             doubtful = read;
         }
-        return CopyRead.Bad(new CopyState.BadHeader($"the header changed {MaxAttempts} times while its text was read; does another program write it all the time?"));
+        return CopyRead.Bad(new CopyState.BadHeader(
+            $"the header changed {MaxAttempts} times while its text was being read; another program may be writing it continuously"));
     }
 
     private static async ValueTask<CopyRead> ReadOnceAsync(IPvArea pv, DiskArea area, HeaderRead read, CopyRead? known)
@@ -61,7 +63,8 @@ internal static class CopyReader
         var at = $"at sector {(area.OffsetBytes + location.OffsetBytes) / 512} ({location})";
         if (LvmCrc.Compute(text.Span) != location.Crc)
         {
-            return new CopyRead(new CopyState.BadText($"the checksum {at} does not match: the text was written in part or overwritten"), location, null, default);
+            return new CopyRead(new CopyState.BadText(
+                $"the checksum {at} does not match: the text was partially written or overwritten"), location, null, default);
         }
         if (known?.Group is not null && known.Text.Span.SequenceEqual(text.Span))
         {

@@ -49,7 +49,9 @@ public sealed class GrownPhysicalVolume
         var end = known.ExtentStartBytes + (known.ExtentCount * extentSizeBytes);
         if (size < end)
         {
-            return (null, $"{pv.Name} has {size} bytes, its extents end at {end}: {(end - size + extentSizeBytes - 1) / extentSizeBytes} extents are missing. Make it as large as it was");
+            return (null,
+                $"{pv.Name} has {size} bytes, but its extents end at {end}: " +
+                $"{(end - size + extentSizeBytes - 1) / extentSizeBytes} extents are missing. Restore its previous size");
         }
         if (PvLayout.For(size, pv.SectorSize, wishes, out _) is not { Second: { } second } layout || layout.ExtentCount <= known.ExtentCount)
         {
@@ -57,12 +59,14 @@ public sealed class GrownPhysicalVolume
         }
         if (label.MetadataAreas is not [var one, var two] || one != layout.First || known.ExtentStartBytes != layout.ExtentStartBytes || label.BootLoaderAreas.Length > 0)
         {
-            return (null, $"{pv.Name} does not have oVirt's layout; make it larger with pvresize");
+            return (null, $"{pv.Name} does not have oVirt's layout; enlarge it with pvresize");
         }
         if (two != second && second.OffsetBytes < two.OffsetBytes + two.SizeBytes)
         {
             // The live copy would be written over while it is the one that counts.
-            return (null, $"{pv.Name} grew by too little: the new place of its metadata area would overlap the present one at byte {two.OffsetBytes}. Make it at least {two.SizeBytes} bytes larger than it was");
+            return (null,
+                $"{pv.Name} did not grow enough: the new location of its metadata area would overlap the current one at byte " +
+                $"{two.OffsetBytes}. Make it at least {two.SizeBytes} bytes larger than it was");
         }
         return (new GrownPhysicalVolume(pv, label, one, second, new PvExtents(size, layout.ExtentStartBytes, layout.ExtentCount)), null);
     }

@@ -15,7 +15,7 @@ public static class MetadataDifference
         {
             if (older.Find(volume.Name) is not { } before)
             {
-                lines.Add($"volume '{volume.Name}' ({volume.ExtentCount} extents) is missing in the older one");
+                lines.Add($"volume '{volume.Name}' ({volume.ExtentCount} extents) is missing from the older copy");
             }
             else if (!volume.Text.Block.Span.SequenceEqual(before.Text.Block.Span))
             {
@@ -26,7 +26,7 @@ public static class MetadataDifference
         {
             if (newer.Find(volume.Name) is null)
             {
-                lines.Add($"volume '{volume.Name}' ({volume.ExtentCount} extents) is in the older one only");
+                lines.Add($"volume '{volume.Name}' ({volume.ExtentCount} extents) is only in the older copy");
             }
         }
         if (lines.Count > most)
@@ -52,12 +52,13 @@ public static class MetadataDifference
             }
         }
         var after = newer.Interior.Skeleton.Items.Select(item => item.Key).ToHashSet();
-        lines.AddRange(older.Interior.Skeleton.Items.Where(item => !after.Contains(item.Key)).Select(item => $"key '{item.Key}' of the group is in the older one only"));
+        lines.AddRange(older.Interior.Skeleton.Items.Where(item => !after.Contains(item.Key)).Select(item =>
+            $"key '{item.Key}' of the group is only in the older copy"));
     }
 
     private static string Change(LogicalVolume volume, LogicalVolume before) =>
         volume.ExtentCount != before.ExtentCount ? $"{volume.ExtentCount} extents instead of {before.ExtentCount}"
-        : !volume.Segments.SequenceEqual(before.Segments) ? "its extents lie elsewhere"
+        : !volume.Segments.SequenceEqual(before.Segments) ? "its extents are at different locations"
         : !volume.Tags.SequenceEqual(before.Tags) ? $"tags {string.Join(' ', volume.Tags)} instead of {string.Join(' ', before.Tags)}"
         : "its description differs";
 }

@@ -107,13 +107,14 @@ public static class MetadataReader
             }
             if (index < 0)
             {
-                problems.Add($"physical volume {pv.SectionName} ({pv.Uuid}, last seen as '{pv.DeviceHint}') is not among the devices given");
+                problems.Add(
+                    $"physical volume {pv.SectionName} ({pv.Uuid}, last seen as '{pv.DeviceHint}') is not among the specified devices");
                 continue;
             }
             var end = pv.ExtentStartBytes + (pv.ExtentCount * group.ExtentSizeBytes);
             if (end > pvs[index].SizeBytes)
             {
-                problems.Add($"{pvs[index].Name}: its extents end at byte {end}, the device at {pvs[index].SizeBytes}");
+                problems.Add($"{pvs[index].Name}: its extents end at byte {end}, but the device ends at {pvs[index].SizeBytes}");
             }
             foreach (var area in labels[index]!.MetadataAreas)
             {

@@ -97,7 +97,7 @@ public sealed class MetadataStore
         // R3: so that the order of seqnos agrees with the order of epochs, whatever the predecessor still gets written.
         if (TakeOverRules.FirstSeqno(read, guard.Epoch) is not { } seqno)
         {
-            return new TakeOverOutcome.NotIssued("the group's sequence numbers are used up; recreate the group");
+            return new TakeOverOutcome.NotIssued("the group's sequence numbers are exhausted; recreate the group");
         }
         return await RollForwardAsync(read, found, seqno, guard, $"take over with epoch {guard.Epoch}", isFirst: true, reapply);
     }
@@ -114,7 +114,7 @@ public sealed class MetadataStore
         }
         if (TakeOverRules.RestoreSeqno(read, kept, guard.Epoch) is not { } seqno)
         {
-            return new TakeOverOutcome.NotIssued("the group's sequence numbers are used up; recreate the group");
+            return new TakeOverOutcome.NotIssued("the group's sequence numbers are exhausted; recreate the group");
         }
         var store = new MetadataStore(pvs, clock, host, kept, MetadataCopy.From(pvs, read), othersElsewhere);
         return await store.RollForwardAsync(read, kept, seqno, guard, $"restore what was kept of seqno {kept.Seqno}", isFirst: true);
@@ -140,7 +140,7 @@ public sealed class MetadataStore
         }
         if (Current.Seqno == uint.MaxValue)
         {
-            return new CommitOutcome.NotIssued("the group's sequence numbers are used up; recreate the group");
+            return new CommitOutcome.NotIssued("the group's sequence numbers are exhausted; recreate the group");
         }
         var next = draft.Build(Current.Seqno + 1, guard.Epoch, clock.GetUtcNow(), description, host);
         return Note(await writer.WriteAsync(copies, next, guard, isFirst: false), guard);
@@ -185,7 +185,7 @@ public sealed class MetadataStore
         var seqno = Math.Max(read.Copies.Max(copy => copy.Version?.Seqno ?? 0), Current.Seqno);
         if (seqno == uint.MaxValue)
         {
-            return new TakeOverOutcome.NotIssued("the group's sequence numbers are used up; recreate the group");
+            return new TakeOverOutcome.NotIssued("the group's sequence numbers are exhausted; recreate the group");
         }
         var why = isOurs ? "restore after a stale write" : "adopt a foreign write";
         var settled = await RollForwardAsync(read, isOurs ? Current : found, seqno + 1, guard, why, isFirst: true);
@@ -232,7 +232,8 @@ public sealed class MetadataStore
         {
             // R5: with a single copy a torn header leaves nothing.
             return new TakeOverOutcome.NotIssued(
-                $"the group has {copies.Count} used metadata copies, writing needs 2: make the group with two, or switch one on with pvchange --metadataignore n");
+                $"the group has {copies.Count} active metadata copies, but writing requires 2: " +
+                "create the group with two, or enable one with pvchange --metadataignore n");
         }
         var draft = new VolumeGroupDraft(from);
         if (reapply?.Invoke(draft) is { } impossible)
@@ -285,7 +286,8 @@ public sealed class MetadataStore
     }
 
     private static string ForeignReason(VolumeGroup found, string lost) =>
-        $"another program wrote the current metadata (seqno {found.Seqno}, '{GroupRules.Short(found.Description)}' on {GroupRules.Short(found.WriterHost)}), and {lost}; decide by hand which metadata is right";
+        $"another program wrote the current metadata (seqno {found.Seqno}, '{GroupRules.Short(found.Description)}' on " +
+        $"{GroupRules.Short(found.WriterHost)}), and {lost}; decide manually which metadata is correct";
 
     private static string PoisonedReason(ulong epoch) =>
         $"an earlier write of epoch {epoch} has an unknown outcome and may still reach the disk; take over again with a higher epoch";

@@ -20,15 +20,17 @@ internal sealed record PvLayout(DiskArea First, DiskArea? Second, long ExtentSta
         problem = "";
         if (extent < sectorSize || extent > (long)uint.MaxValue * 512 || (!long.IsPow2(extent) && extent % (128 << 10) != 0) || extent % sectorSize != 0 || extent < 1024)
         {
-            problem = $"an extent size of {extent} bytes: it must be a power of two from 1 KiB on, or a multiple of 128 KiB, and of the sector size {sectorSize}";
+            problem =
+                $"an extent size of {extent} bytes is not valid: it must be a power of two of at least 1 KiB or a multiple of 128 KiB, " +
+                $"and a multiple of the sector size {sectorSize}";
         }
         else if (options.MetadataAreaBytes < SmallestArea || options.MetadataAreaBytes > 1L << 40)
         {
-            problem = $"a metadata area of {options.MetadataAreaBytes} bytes: it must have {SmallestArea} bytes to 1 TiB";
+            problem = $"a metadata area of {options.MetadataAreaBytes} bytes is out of range: it must be {SmallestArea} bytes to 1 TiB";
         }
         else if (options.Copies is not (1 or 2))
         {
-            problem = $"{options.Copies} metadata copies on one physical volume: 1 or 2 are possible";
+            problem = $"{options.Copies} metadata copies on one physical volume are not supported: use 1 or 2";
         }
         if (problem.Length > 0)
         {

@@ -10,7 +10,7 @@ internal static class PvScan
         var bytes = Math.Max(PvLabel.ScanSectors * PvLabel.SectorBytes, pv.SectorSize);
         if (pv.SizeBytes < bytes)
         {
-            return (null, $"{pv.Name}: {pv.SizeBytes} bytes are too few for a physical volume");
+            return (null, $"{pv.Name}: {pv.SizeBytes} bytes is too small for a physical volume");
         }
         var buffer = DiskMemory.Rent(bytes);
         await pv.ReadAsync(0, buffer[..bytes]);

@@ -16,7 +16,7 @@ public abstract record TakeOverOutcome
         EpochNotAbove not => $"epoch {not.EpochOnDisk} is on disk: another host is or was SPM",
         ForeignRefused refused => refused.Reason,
         NotIssued not => $"nothing was written: {not.Reason}",
-        Unknown unknown => $"whether it was written is not known: {unknown.Reason}",
+        Unknown unknown => $"it is unknown whether the write took effect: {unknown.Reason}",
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 

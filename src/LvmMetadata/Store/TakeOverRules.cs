@@ -31,7 +31,9 @@ internal static class TakeOverRules
     {
         if (read.Group is { } found && found.Uuid != kept.Uuid)
         {
-            return new TakeOverOutcome.NotIssued($"the devices hold volume group '{found.Name}' ({found.Uuid}), the metadata to restore is of '{kept.Name}' ({kept.Uuid})");
+            return new TakeOverOutcome.NotIssued(
+                $"the devices hold volume group '{found.Name}' ({found.Uuid}), but the metadata to restore belongs to '{kept.Name}' " +
+                $"({kept.Uuid})");
         }
         var highest = read.Copies.Select(copy => copy.Version?.Epoch ?? 0).Append(kept.Epoch ?? 0).Max();
         if (guard.Epoch <= highest)

@@ -36,7 +36,7 @@ public static class VolumeGroupFormat
         var areas = layout.Second is { } second ? ImmutableArray.Create(layout.First, second) : [layout.First];
         if (text.Length + 1 > areas.Min(area => new MetadataRing(area.SizeBytes, pv.SectorSize).MaxTextBytes))
         {
-            return new FormatOutcome.Refused($"{pv.Name}: the metadata area is too small for the group's own tags; make it larger");
+            return new FormatOutcome.Refused($"{pv.Name}: the metadata area is too small for the group's own tags; enlarge it");
         }
         var found = await DeviceProbe.ProbeAsync(pv);
         if (found.Count > 0 && !options.Wipe)

@@ -56,11 +56,13 @@ public sealed record DomainMetadata
     /// <returns>Why this cannot be written, for people; null when it can. Ask before <see cref="ToTags"/>.</returns>
     public string? Problem() =>
         Description.Length > DomainLimits.MaximumDescriptionCharacters
-            ? $"the description has {Description.Length} characters, at most {DomainLimits.MaximumDescriptionCharacters} are allowed; shorten it"
-        : Description.Any(char.IsControl) || Description.Trim() != Description ? "the description has control characters or blanks at its ends; leave them out"
+            ? $"the description has {Description.Length} characters, but at most {DomainLimits.MaximumDescriptionCharacters} are " +
+              "allowed; shorten it"
+        : Description.Any(char.IsControl) || Description.Trim() != Description
+            ? "the description has control characters, or leading or trailing blanks; remove them"
         : BlockSize is not (512 or 4096) ? $"sectors of {BlockSize} bytes are not supported, only 512 and 4096"
         : PhysicalVolumes.FirstOrDefault(entry => !PhysicalVolumeEntry.TryParse(entry.Format(), out var back) || back != entry) is { } wrong
-            ? $"the name '{wrong.Guid}' or uuid of a physical volume is empty or has a comma in it"
+            ? $"the name '{wrong.Guid}' or uuid of a physical volume is empty or contains a comma"
         : null;
 
     /// <returns>Every tag of the description, the checksum's included, sorted by key. The state tag is not among them.</returns>

@@ -24,7 +24,7 @@ public static class SpecialVolumes
     public static readonly SpecialVolume Metadata = new("metadata", 128 * MiB, 17 * MiB, "volume slots");
     public static readonly SpecialVolume Ids = new("ids", 8 * MiB, 0, "host id leases");
     public static readonly SpecialVolume Inbox = new("inbox", 16 * MiB, 4096 * DomainLimits.MaximumHostId, "requests to the SPM");
-    public static readonly SpecialVolume Outbox = new("outbox", 16 * MiB, 4096 * DomainLimits.MaximumHostId, "answers of the SPM");
+    public static readonly SpecialVolume Outbox = new("outbox", 16 * MiB, 4096 * DomainLimits.MaximumHostId, "replies from the SPM");
     public static readonly SpecialVolume Leases = new("leases", DomainLimits.LeaseSlots * DomainLimits.AlignmentBytes, 0, "SPM lease and one lease per volume");
     public static readonly SpecialVolume ExternalLeases = new("xleases", 1024 * DomainLimits.AlignmentBytes, 3 * DomainLimits.AlignmentBytes, "leases of virtual machines");
     public static readonly SpecialVolume Master = new("master", 1024 * MiB, MiB, "oVirt's task files");

@@ -65,43 +65,55 @@ public static class FileCatalogue
 
         if (at.Text is not { } file)
         {
-            Add(VolumeProblemKind.UnreadableSlot, $"its text, {folder}/{name}{VolumeText.Suffix}, is missing: bring it back from a backup, or delete the volume");
+            Add(VolumeProblemKind.UnreadableSlot,
+                $"its metadata file, {folder}/{name}{VolumeText.Suffix}, is missing: restore it from a backup, or delete the volume");
         }
         else if (file.Kind != EntryKind.File || text is null)
         {
-            Add(VolumeProblemKind.UnreadableSlot, file.Kind != EntryKind.File ? $"{folder}/{file.Name} is no regular file" : $"its text, {folder}/{file.Name}, is not valid: {Explanation.Of(error, wrong)}");
+            Add(VolumeProblemKind.UnreadableSlot, file.Kind != EntryKind.File ? $"{folder}/{file.Name} is not a regular file"
+                : $"its metadata file, {folder}/{file.Name}, is not valid: {Explanation.Of(error, wrong)}");
         }
         else
         {
             if (text.Domain != domain || homes.Count == 0)
             {
-                Add(VolumeProblemKind.SlotOfAnother, $"its text, {folder}/{file.Name}, was written for image {text.Image} of domain {text.Domain}");
+                Add(VolumeProblemKind.SlotOfAnother,
+                    $"its metadata file, {folder}/{file.Name}, was written for image {text.Image} of domain {text.Domain}");
             }
 
             if (homes.Count > 1)
             {
-                Add(VolumeProblemKind.SharedSlot, $"{homes.Count} disks have a volume of this uuid, in the folders {string.Join(" and ", homes.Select(home => home.Place.Folder.Name))}. Move one of these folders out of the domain");
+                Add(VolumeProblemKind.SharedSlot,
+                    $"{homes.Count} disks have a volume with this uuid, in the directories " +
+                    $"{string.Join(" and ", homes.Select(home => home.Place.Folder.Name))}. " +
+                    "Move one of these directories out of the domain");
             }
 
             if (text.Legality != VolumeLegality.Legal && VolumeText.MovedFrom(text) is null)
             {
-                Add(VolumeProblemKind.Illegal, $"its text says {text.Legality}: an operation on its content has not ended");
+                Add(VolumeProblemKind.Illegal,
+                    $"its metadata file marks it {text.Legality}: an operation on its content has not completed");
             }
 
             if (VolumeText.MovedFrom(text) is { } source)
             {
-                Add(VolumeProblemKind.Arriving, $"it is being moved here from domain {source} and is usable when it is deleted there; repeat 'spm volume move', which continues");
+                Add(VolumeProblemKind.Arriving,
+                    $"it is being moved here from domain {source} and becomes usable once it is deleted there; " +
+                    "repeat 'spm volume move' to continue");
             }
         }
 
         if (at.Data is not { Kind: EntryKind.File } data)
         {
             data = null;
-            Add(VolumeProblemKind.NoFile, $"{FileVolume.PathIn(folder, name)} {(at.Data is null ? "is missing" : "is no regular file")}");
+            Add(VolumeProblemKind.NoFile,
+                $"{FileVolume.PathIn(folder, name)} {(at.Data is null ? "is missing" : "is not a regular file")}");
         }
         else if (text is { Format: VolumeFormat.Raw } && data.SizeBytes < text.CapacityBytes)
         {
-            Add(VolumeProblemKind.SizeMismatch, $"it is raw with a capacity of {SizeText.Format(text.CapacityBytes)}, but its file has only {SizeText.Format(data.SizeBytes)}: another program made it shorter");
+            Add(VolumeProblemKind.SizeMismatch,
+                $"it is raw with a capacity of {SizeText.Format(text.CapacityBytes)}, but its file has only " +
+                $"{SizeText.Format(data.SizeBytes)}: another program truncated it");
         }
 
         // Volumes of a volume group have a slot; here the text is beside the file, and 0 is none.

@@ -33,13 +33,13 @@ public sealed record PoolSettings(PoolTags Pool, SpaceTags Space)
         var end = text.LastIndexOf(ChecksumKey, StringComparison.Ordinal);
         if (end < 0)
         {
-            why = "it has no checksum: a part of it is missing";
+            why = "it has no checksum: part of it is missing";
             return false;
         }
 
         if (text[(end + ChecksumKey.Length)..].Trim() != Crc32C.Of(Encoding.UTF8.GetBytes(text[..end])).ToString("x8", CultureInfo.InvariantCulture))
         {
-            why = "its checksum does not match: it was changed by hand, or damaged";
+            why = "its checksum does not match: it was edited manually, or is damaged";
             return false;
         }
 

@@ -17,7 +17,8 @@ public sealed class Coverage(long sizeBytes)
     {
         if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > sizeBytes - lengthBytes)
         {
-            throw new ArgumentOutOfRangeException(nameof(offsetBytes), $"{lengthBytes} bytes at {offsetBytes} are not inside {sizeBytes}");
+            throw new ArgumentOutOfRangeException(nameof(offsetBytes),
+                $"{lengthBytes} bytes at {offsetBytes} extend outside the size of {sizeBytes}");
         }
         if (lengthBytes == 0)
         {

@@ -12,10 +12,11 @@ sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
 
     static readonly (int At, byte[] Magic, FileKind Kind)[] known =
     [
-        (0, [.. "QFI"u8, 0xfb], new("a qcow2", "declare it as that (--format qcow2)", DiskFormat.Qcow2)),
-        (0, [.. "KDMV"u8], new("a vmdk", "declare it as that (--format vmdk)", DiskFormat.Vmdk)),
-        (0, [.. "# Disk DescriptorFile"u8], new("the description of a vmdk", "the disk is in the files that it names", DiskFormat.Vmdk)),
-        (0, [.. "conectix"u8], new("a vhd", "declare it as that (--format vhd)", DiskFormat.Vpc)),
+        (0, [.. "QFI"u8, 0xfb], new("a qcow2", "specify its format (--format qcow2)", DiskFormat.Qcow2)),
+        (0, [.. "KDMV"u8], new("a vmdk", "specify its format (--format vmdk)", DiskFormat.Vmdk)),
+        (0, [.. "# Disk DescriptorFile"u8], new("a vmdk descriptor",
+            "the disk data is in the files that it refers to", DiskFormat.Vmdk)),
+        (0, [.. "conectix"u8], new("a vhd", "specify its format (--format vhd)", DiskFormat.Vpc)),
         (0, [.. "vhdxfile"u8], Converted("a VHDX", "vhdx")),
         (64, [0x7f, 0x10, 0xda, 0xbe], Converted("a VDI", "vdi")),
         (0, [0x1f, 0x8b, 8], Packed("gzip", "gunzip")),
@@ -25,8 +26,8 @@ sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
         (0, [.. "PK"u8, 3, 4], Packed("zip", "unzip")),
         (0, [.. "7z"u8, 0xbc, 0xaf, 0x27, 0x1c], Packed("7z", "7z x")),
         (257, [.. "ustar"u8], new("an archive (tar or OVA)", "unpack it first ('tar -xf'): the disk is one of the files in it")),
-        (0, [.. "<!DOCTYPE"u8], new("a web page", "the download brought that instead of the disk")),
-        (0, [.. "<html"u8], new("a web page", "the download brought that instead of the disk")),
+        (0, [.. "<!DOCTYPE"u8], new("a web page", "the download returned that instead of the disk image")),
+        (0, [.. "<html"u8], new("a web page", "the download returned that instead of the disk image")),
     ];
 
     public static async ValueTask<FileKind?> OfAsync(IImageArea area)
@@ -36,7 +37,7 @@ sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
         return Array.Find(known, one => start.Length >= one.At && start.AsSpan(one.At).StartsWith(one.Magic)).Kind;
     }
 
-    static FileKind Packed(string by, string how) => new($"a file compressed by {by}", $"unpack it first ('{how}')");
+    static FileKind Packed(string by, string how) => new($"a file compressed with {by}", $"unpack it first ('{how}')");
 
     static FileKind Converted(string name, string format) => new(name, $"convert it first: 'qemu-img convert -f {format} -O qcow2 FILE NEW'");
 }

@@ -6,15 +6,16 @@ namespace OvirtSpm.Volumes.Foreign;
 public static class SourceHeader
 {
     /// <summary>Why an increment is not a disk.</summary>
-    public const string IncrementAlone = "it is an increment, which holds only what changed. 'spm volume restore' takes a full backup with "
-        + "its increments. For an export, put it on its base with 'qemu-img rebase -u', and flatten both with 'qemu-img convert'";
+    public const string IncrementAlone =
+        "it is an incremental image, which holds only the changes. 'spm volume restore' takes a full backup with its increments. " +
+        "For an export, rebase it onto its base with 'qemu-img rebase -u', and flatten both with 'qemu-img convert'";
 
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async ValueTask<SourceCheck> ReadAsync(IImageArea area, DiskFormat format)
     {
         var check = await ReadDeclaredAsync(area, format);
         return check is SourceCheck.Refused && await FileKind.OfAsync(area) is { } kind && kind.Format != format
-            ? new SourceCheck.Refused($"it begins like {kind.Name}. If it is one, {kind.Advice}")
+            ? new SourceCheck.Refused($"it looks like {kind.Name}. If it is one, {kind.Advice}")
             : check;
     }
 
@@ -36,11 +37,12 @@ public static class SourceHeader
     {
         if (await FileKind.OfAsync(area) is { } kind)
         {
-            return $"begins like {kind.Name}; taken as raw, as you said. If it is one, {kind.Advice}";
+            return $"looks like {kind.Name}; treated as raw, as requested. If it is one, {kind.Advice}";
         }
         var end = await PartitionTable.EndAsync(area);
         return end > area.SizeBytes
-            ? $"has {area.SizeBytes} bytes, but its partition table says {end}; taken as it is. If it is cut off, copy or download it again"
+            ? $"has {area.SizeBytes} bytes, but its partition table requires {end}; used as is. " +
+              "If it is truncated, copy or download it again"
             : null;
     }
 
@@ -52,12 +54,16 @@ public static class SourceHeader
             image.CheckLayout();
             SourceCheck? refused = image switch
             {
-                { Extensions.BackingFile: { } below } => new SourceCheck.Refused($"it is only a part of a disk: the rest is in its backing file '{below}', which is not opened. Flatten it first ('qemu-img convert' where its files are)"),
+                { Extensions.BackingFile: { } below } => new SourceCheck.Refused(
+                    $"it is only part of a disk: the rest is in its backing file '{below}', which is not opened. " +
+                    "Flatten it first (run 'qemu-img convert' where its files are)"),
                 { Extensions.IsIncrement: true } => new SourceCheck.Refused(IncrementAlone),
-                { Header.HasDataFile: true } => new SourceCheck.Refused($"its data is in another file{(image.Extensions.DataFile is { } data ? $", '{data}'" : "")}, which is not opened. Convert it first, where its files are"),
+                { Header.HasDataFile: true } => new SourceCheck.Refused(
+                    $"its data is in an external file{(image.Extensions.DataFile is { } data ? $", '{data}'" : "")}, which is not " +
+                    "opened. Convert it first, where its files are"),
                 { Header.Encryption: not Qcow2Encryption.None } => new SourceCheck.Refused("it is encrypted. Decrypt it first ('qemu-img convert' with its key)"),
-                { Header.IsCorrupt: true } => new SourceCheck.Refused("its header marks it as damaged. Check it with 'qemu-img check'"),
-                { Header.VirtualSizeBytes: 0 } => new SourceCheck.Refused("its disk has no bytes"),
+                { Header.IsCorrupt: true } => new SourceCheck.Refused("its header marks it as corrupt. Check it with 'qemu-img check'"),
+                { Header.VirtualSizeBytes: 0 } => new SourceCheck.Refused("its virtual size is zero"),
                 _ => null,
             };
             if (refused is not null)
@@ -69,7 +75,8 @@ public static class SourceHeader
         }
         catch (Qcow2Refused refused)
         {
-            return new SourceCheck.Refused(refused.Fault == Qcow2Fault.Truncated ? $"it is cut off: {refused.Message}. Copy or download it again" : refused.Message);
+            return new SourceCheck.Refused(refused.Fault == Qcow2Fault.Truncated
+                ? $"it is truncated: {refused.Message}. Copy or download it again" : refused.Message);
         }
     }
 }

@@ -22,27 +22,31 @@ static class VhdFooter
     {
         if (area.SizeBytes < 2 * Bytes || area.SizeBytes % Bytes != 0)
         {
-            return new SourceCheck.Refused($"its {area.SizeBytes} bytes are not whole sectors of {Bytes}, which a VHD has: is it cut off?");
+            return new SourceCheck.Refused(
+                $"its size of {area.SizeBytes} bytes is not a multiple of the VHD sector size of {Bytes}: it may be truncated");
         }
         var (footer, start) = (new byte[Bytes], new byte[Bytes]);
         await area.ReadAsync(area.SizeBytes - Bytes, footer);
         await area.ReadAsync(0, start);
         if (!IsFooter(footer))
         {
-            return new SourceCheck.Refused("it does not end with the footer of a VHD: it has another format, or is cut off");
+            return new SourceCheck.Refused("it does not end with a VHD footer: it has another format, or is truncated");
         }
         var size = BinaryPrimitives.ReadInt64BigEndian(footer.AsSpan(48));
         return BinaryPrimitives.ReadUInt32BigEndian(footer.AsSpan(60)) switch
         {
             Differencing => new SourceCheck.Refused("it is a differencing disk: the rest is in its parent, which is not opened. Merge it first"),
-            _ when size <= 0 => new SourceCheck.Refused($"its footer says {size} bytes"),
-            Fixed when size > area.SizeBytes - Bytes => new SourceCheck.Refused($"it is cut off: its footer says {size} bytes, it has {area.SizeBytes - Bytes}"),
+            _ when size <= 0 => new SourceCheck.Refused($"its footer specifies {size} bytes"),
+            Fixed when size > area.SizeBytes - Bytes => new SourceCheck.Refused(
+                $"it is truncated: its footer specifies {size} bytes, but it has {area.SizeBytes - Bytes}"),
             // A reader that looks at the start first would believe what a guest wrote there.
-            Fixed when start.AsSpan(0, 8).SequenceEqual("conectix"u8) => new SourceCheck.Refused("it is a fixed disk whose content begins like another VHD; import it as raw, without its last 512 bytes"),
+            Fixed when start.AsSpan(0, 8).SequenceEqual("conectix"u8) => new SourceCheck.Refused(
+                "it is a fixed disk whose content looks like another VHD; import it as raw, without its last 512 bytes"),
             Fixed => new SourceCheck.Whole(size),
-            Dynamic when !start.AsSpan().SequenceEqual(footer) => new SourceCheck.Refused("the copy of its footer at its start differs from the one at its end: it is cut off, or damaged"),
+            Dynamic when !start.AsSpan().SequenceEqual(footer) => new SourceCheck.Refused(
+                "the footer copy at its start differs from the footer at its end: it is truncated or damaged"),
             Dynamic => new SourceCheck.Whole(size),
-            var type => new SourceCheck.Refused($"its footer says type {type}, which is unknown"),
+            var type => new SourceCheck.Refused($"its footer specifies the unknown type {type}"),
         };
     }
 

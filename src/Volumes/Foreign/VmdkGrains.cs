@@ -29,7 +29,7 @@ static class VmdkGrains
             var at = ((area.SizeBytes + Sector - 1) / Sector * Sector) - footer.Length;
             if (at < 0 || !await TryReadAsync(area, at, footer) || U32(footer, 12) != FooterMarker || !footer.AsSpan(Sector, 4).SequenceEqual("KDMV"u8))
             {
-                return "it is cut off: the footer that its header speaks of is not at its end";
+                return "it is truncated: the footer that its header refers to is missing from its end";
             }
             header = footer.AsMemory(Sector, Sector);
         }
@@ -54,7 +54,7 @@ static class VmdkGrains
             var tables = (diskSectors / covered) + (diskSectors % covered == 0 ? 0 : 1);
             if (directory > area.SizeBytes || tables > (area.SizeBytes - directory) / 4)
             {
-                return CutOff("the directory of its tables");
+                return CutOff("its grain directory");
             }
             // Tables do not overlap: a directory that names the same ones over and over would be read without end.
             var left = area.SizeBytes / (entries * 4);
@@ -73,18 +73,18 @@ static class VmdkGrains
                 }
                 if (left-- == 0)
                 {
-                    return "it is damaged: its directory names more tables than it can have";
+                    return "it is damaged: its grain directory lists more tables than it can have";
                 }
                 if (!await TryReadAsync(area, place * (long)Sector, table))
                 {
-                    return CutOff("a table of its grains");
+                    return CutOff("a grain table");
                 }
                 if (!AreInside(table, index * covered))
                 {
-                    return CutOff("data of its disk");
+                    return CutOff("disk data");
                 }
             }
-            return await IsLastWholeAsync() ? null : CutOff("data of its disk");
+            return await IsLastWholeAsync() ? null : CutOff("disk data");
         }
 
         bool AreInside(byte[] table, long firstSector)
@@ -114,7 +114,8 @@ static class VmdkGrains
                 || (await TryReadAsync(area, lastGrain * Sector, marker) && (lastGrain * Sector) + Marker + U32(marker, 8) <= area.SizeBytes);
         }
 
-        string CutOff(string what) => $"it is cut off: {what} would lie behind its end at {area.SizeBytes} bytes. Copy or download it again";
+        string CutOff(string what) =>
+            $"it is truncated: {what} would be beyond its end at {area.SizeBytes} bytes. Copy or download it again";
     }
 
     static bool HasFlag(this uint flags, uint flag) => (flags & flag) != 0;

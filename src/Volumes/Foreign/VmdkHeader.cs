@@ -24,11 +24,13 @@ static partial class VmdkHeader
         await area.ReadAsync(0, bytes);
         if (bytes.AsSpan().StartsWith("# Disk DescriptorFile"u8))
         {
-            return new SourceCheck.Refused("it is only the description of a VMDK: the disk is in other files, which are not opened. Import its '-flat.vmdk' as raw if there is one, or make one file of it first (monolithicSparse or streamOptimized)");
+            return new SourceCheck.Refused(
+                "it is only a VMDK descriptor: the disk data is in other files, which are not opened. Import its '-flat.vmdk' as raw if " +
+                "there is one, or convert it to a single file first (monolithicSparse or streamOptimized)");
         }
         if (bytes.Length < HeaderBytes || !bytes.AsSpan(0, 4).SequenceEqual("KDMV"u8))
         {
-            return new SourceCheck.Refused("it does not begin like a VMDK in one file");
+            return new SourceCheck.Refused("it does not have the header of a single-file VMDK");
         }
         var version = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(4));
         var sectors = BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(12));
@@ -38,11 +40,12 @@ static partial class VmdkHeader
         }
         if (sectors is <= 0 or > long.MaxValue / 512)
         {
-            return new SourceCheck.Refused($"its header says {sectors} sectors: the disk is in other files, which are not opened, or it is damaged");
+            return new SourceCheck.Refused(
+                $"its header specifies {sectors} sectors: the disk data is in other files, which are not opened, or it is damaged");
         }
         if (BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(28)) != DescriptorOffset / 512)
         {
-            return new SourceCheck.Refused("its description is not inside it, behind the header");
+            return new SourceCheck.Refused("it has no embedded descriptor after the header");
         }
         return (Describes(Encoding.Latin1.GetString(bytes, DescriptorOffset, bytes.Length - DescriptorOffset).Split('\0')[0])
             ?? await VmdkGrains.FaultAsync(area, bytes.AsMemory(0, HeaderBytes), sectors)) is { } why
@@ -56,16 +59,17 @@ static partial class VmdkHeader
         var kinds = Kind().Matches(descriptor);
         if (kinds is not [{ Groups: [_, { Value: "monolithicSparse" or "streamOptimized" }] }])
         {
-            return $"it is a VMDK of {(kinds is [var kind, ..] ? $"the kind '{kind.Groups[1].Value}'" : "a kind that it does not name")}; only monolithicSparse and streamOptimized are one file";
+            return $"it is a VMDK of {(kinds is [var kind, ..] ? $"type '{kind.Groups[1].Value}'" : "unspecified type")}; " +
+                "only monolithicSparse and streamOptimized are single files";
         }
         // Any mention of a parent: QEMU finds the words wherever they stand.
         if (descriptor.Contains("parentFileNameHint", StringComparison.OrdinalIgnoreCase) || !Parentless().IsMatch(descriptor))
         {
-            return "it is only a part of a disk: the rest is in its parent, which is not opened. Consolidate it first";
+            return "it is only part of a disk: the rest is in its parent, which is not opened. Consolidate it first";
         }
         return Extents().Matches(descriptor) is [{ Groups: [_, { Value: "SPARSE" }] }]
             ? null
-            : "its description names other files than this one, or more than one";
+            : "its descriptor refers to another file, or to more than one file";
     }
 
     [GeneratedRegex(@"^\s*createType\s*=\s*""([^""]*)""", RegexOptions.Multiline | RegexOptions.IgnoreCase)]

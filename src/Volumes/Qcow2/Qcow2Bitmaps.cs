@@ -58,5 +58,5 @@ public static class Qcow2Bitmaps
     }
 
     private static Qcow2Refused Wrong(BitmapDirectory directory, int index) =>
-        new(Qcow2Fault.BadEntry, $"bitmap {index} of {directory.Count} in the directory at {directory.OffsetBytes} is not possible");
+        new(Qcow2Fault.BadEntry, $"bitmap {index} of {directory.Count} in the directory at {directory.OffsetBytes} is invalid");
 }

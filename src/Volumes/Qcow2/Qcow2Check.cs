@@ -25,7 +25,8 @@ public static class Qcow2Check
         image.CheckLayout();
         if (image.Clusters > MostClusters)
         {
-            throw new Qcow2Refused(Qcow2Fault.TooMuchMetadata, $"it has {image.Clusters} clusters, {MostClusters} at most are counted here; use qemu-img check");
+            throw new Qcow2Refused(Qcow2Fault.TooMuchMetadata,
+                $"it has {image.Clusters} clusters, but this check handles at most {MostClusters}; use qemu-img check");
         }
         var header = image.Header;
         var tally = new Qcow2Tally(image);

@@ -76,12 +76,12 @@ public sealed record Qcow2Extensions(
         }
         if (header.Encryption == Qcow2Encryption.Luks && luks is null)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadEncryption, "it is encrypted with LUKS but does not say where the LUKS header is");
+            throw new Qcow2Refused(Qcow2Fault.BadEncryption, "it is encrypted with LUKS but has no pointer to the LUKS header");
         }
         var backing = header.BackingNameLength == 0 ? null
             : header.BackingNameOffset + header.BackingNameLength <= bytes.Length
                 ? Encoding.UTF8.GetString(bytes.Slice((int)header.BackingNameOffset, header.BackingNameLength))
-                : throw new Qcow2Refused(Qcow2Fault.Truncated, "it ends before the backing file's name does");
+                : throw new Qcow2Refused(Qcow2Fault.Truncated, "it ends in the middle of the backing file name");
         return new Qcow2Extensions(backing, format, header.HasDataFile ? dataFile : null, bitmaps, luks) { IsIncrement = isIncrement };
     }
 
@@ -91,26 +91,27 @@ public sealed record Qcow2Extensions(
     {
         if (data.Length != 24)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadExtension, $"the extension for bitmaps has {data.Length} bytes instead of 24");
+            throw new Qcow2Refused(Qcow2Fault.BadExtension, $"the bitmaps extension has {data.Length} bytes instead of 24");
         }
         var (count, size, offset) = (U32(data, 0), U64(data, 8), U64(data, 16));
         return count is > 0 and <= LargestBitmapCount && size is > 0 and <= LargestDirectoryBytes && offset <= long.MaxValue && header.IsOnCluster((long)offset)
             ? new BitmapDirectory((int)count, (long)offset, (int)size)
-            : throw new Qcow2Refused(Qcow2Fault.BadExtension, $"a bitmap directory of {count} bitmaps, {size} bytes at {offset} is not possible");
+            : throw new Qcow2Refused(Qcow2Fault.BadExtension,
+                $"a bitmap directory of {count} bitmaps, {size} bytes at {offset} is invalid");
     }
 
     private static (long, long) LuksPlace(Qcow2Header header, ReadOnlySpan<byte> data)
     {
         if (header.Encryption != Qcow2Encryption.Luks || data.Length != 16 || U64(data, 0) > long.MaxValue || U64(data, 8) > long.MaxValue || !header.IsOnCluster((long)U64(data, 0)))
         {
-            throw new Qcow2Refused(Qcow2Fault.BadEncryption, "its pointer to a LUKS header is not possible");
+            throw new Qcow2Refused(Qcow2Fault.BadEncryption, "its pointer to a LUKS header is invalid");
         }
         return ((long)U64(data, 0), (long)U64(data, 8));
     }
 
     private static string Text(ReadOnlySpan<byte> data, int longest, string what) => data.Length <= longest
         ? Encoding.UTF8.GetString(data)
-        : throw new Qcow2Refused(Qcow2Fault.BadExtension, $"{what} has {data.Length} bytes; {longest} is the most");
+        : throw new Qcow2Refused(Qcow2Fault.BadExtension, $"{what} has {data.Length} bytes; the maximum is {longest}");
 
     private static uint U32(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt32BigEndian(bytes[at..]);
 

@@ -17,19 +17,20 @@ public static class Qcow2HeaderParser
         if (bytes.Length < 4 || U32(bytes, 0) != Magic)
         {
             // Never probed further: a guest can write the header of any format to its raw disk.
-            throw new Qcow2Refused(Qcow2Fault.NotQcow2, "it does not begin with the magic of a qcow2 image; a raw image ends where its file ends");
+            throw new Qcow2Refused(Qcow2Fault.NotQcow2, "it does not begin with the qcow2 magic; a raw image ends where its file ends");
         }
         Need(bytes, 8);
         var version = U32(bytes, 4);
         if (version is not (2 or 3))
         {
-            throw new Qcow2Refused(Qcow2Fault.UnknownVersion, $"its version is {version}; 2 and 3 are known");
+            throw new Qcow2Refused(Qcow2Fault.UnknownVersion, $"its version is {version}; only 2 and 3 are supported");
         }
         Need(bytes, version == 2 ? Version2Bytes : Version3Bytes);
         var clusterBits = U32(bytes, 20);
         if (clusterBits is < 9 or > 21)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadClusterSize, $"its clusters would have 2^{clusterBits} bytes; 2^9 to 2^21 are possible");
+            throw new Qcow2Refused(Qcow2Fault.BadClusterSize,
+                $"its cluster size would be 2^{clusterBits} bytes; the valid range is 2^9 to 2^21");
         }
         var header = new Qcow2Header
         {
@@ -61,19 +62,22 @@ public static class Qcow2HeaderParser
     {
         if ((header.Incompatible & ~Qcow2Incompatible.Known) is var unknown and not 0)
         {
-            throw new Qcow2Refused(Qcow2Fault.UnknownFeature, $"it has incompatible features this program does not know (mask {(ulong)unknown:x}); its bytes may mean something else");
+            throw new Qcow2Refused(Qcow2Fault.UnknownFeature,
+                $"it has unsupported incompatible features (mask {(ulong)unknown:x}); its content could be misinterpreted");
         }
         if (header.RefcountOrder > 6)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadRefcountWidth, $"its refcounts would have 2^{header.RefcountOrder} bits; 64 is the most");
+            throw new Qcow2Refused(Qcow2Fault.BadRefcountWidth,
+                $"its refcounts would have 2^{header.RefcountOrder} bits; the maximum is 64");
         }
         if (header.HasExtendedL2 && header.ClusterBits < 14)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadClusterSize, $"extended L2 entries need clusters of 16 KiB at least, it has {header.ClusterBytes} bytes");
+            throw new Qcow2Refused(Qcow2Fault.BadClusterSize,
+                $"extended L2 entries need clusters of at least 16 KiB, but its clusters have {header.ClusterBytes} bytes");
         }
         if (!Enum.IsDefined(header.Encryption))
         {
-            throw new Qcow2Refused(Qcow2Fault.BadEncryption, $"encryption method {(uint)header.Encryption} is not known");
+            throw new Qcow2Refused(Qcow2Fault.BadEncryption, $"encryption method {(uint)header.Encryption} is unknown");
         }
         if (header.RefcountTableClusters == 0)
         {
@@ -83,12 +87,14 @@ public static class Qcow2HeaderParser
         {
             if (!header.IsOnCluster(offset) && !(what == "snapshot" && header.Snapshots == 0) && !(what == "L1" && header.L1Entries == 0))
             {
-                throw new Qcow2Refused(Qcow2Fault.BadTable, $"the {what} table at {offset} does not begin on a cluster");
+                throw new Qcow2Refused(Qcow2Fault.BadTable, $"the {what} table at {offset} is not cluster-aligned");
             }
         }
         if (header.NeededL1Entries > header.L1Entries)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadVirtualSize, $"a virtual size of {header.VirtualSizeBytes} bytes needs an L1 table of {header.NeededL1Entries} entries, it has {header.L1Entries}");
+            throw new Qcow2Refused(Qcow2Fault.BadVirtualSize,
+                $"a virtual size of {header.VirtualSizeBytes} bytes needs an L1 table of {header.NeededL1Entries} entries, but it has " +
+                $"{header.L1Entries}");
         }
     }
 
@@ -98,14 +104,15 @@ public static class Qcow2HeaderParser
         var declared = header.Incompatible.HasFlag(Qcow2Incompatible.CompressionType);
         if (type > (byte)Qcow2Compression.Zstd || declared == (type == 0))
         {
-            throw new Qcow2Refused(Qcow2Fault.BadCompression, $"compression type {type} does not go with its feature bit, which is {(declared ? "set" : "not set")}");
+            throw new Qcow2Refused(Qcow2Fault.BadCompression,
+                $"compression type {type} does not match its feature bit, which is {(declared ? "set" : "not set")}");
         }
         return (Qcow2Compression)type;
     }
 
     private static int HeaderLength(uint length, int clusterBytes) => length >= Version3Bytes && length <= clusterBytes && length % 8 == 0
         ? (int)length
-        : throw new Qcow2Refused(Qcow2Fault.BadHeader, $"a header of {length} bytes is not possible in clusters of {clusterBytes}");
+        : throw new Qcow2Refused(Qcow2Fault.BadHeader, $"a header of {length} bytes is invalid with a cluster size of {clusterBytes}");
 
     private static int BackingLength(ReadOnlySpan<byte> bytes, int clusterBytes)
     {
@@ -116,16 +123,17 @@ public static class Qcow2HeaderParser
         }
         return offset <= (ulong)clusterBytes && length <= Math.Min(LongestBackingName, (ulong)clusterBytes - offset)
             ? (int)length
-            : throw new Qcow2Refused(Qcow2Fault.BadHeader, $"the backing file's name ({length} bytes at {offset}) does not lie in the first cluster");
+            : throw new Qcow2Refused(Qcow2Fault.BadHeader,
+                $"the backing file's name ({length} bytes at {offset}) is not within the first cluster");
     }
 
     private static int Count(uint value, long most, string what, string unit) => value <= most
         ? (int)value
-        : throw new Qcow2Refused(Qcow2Fault.BadTable, $"the {what} would have {value} {unit}; {most} is the most");
+        : throw new Qcow2Refused(Qcow2Fault.BadTable, $"the {what} would have {value} {unit}; the maximum is {most}");
 
     private static long Place(ReadOnlySpan<byte> bytes, int at, Qcow2Fault fault, string what) => U64(bytes, at) is <= long.MaxValue and var value
         ? (long)value
-        : throw new Qcow2Refused(fault, $"the {what} is impossible: {U64(bytes, at):x}");
+        : throw new Qcow2Refused(fault, $"the {what} is invalid: {U64(bytes, at):x}");
 
     private static void Need(ReadOnlySpan<byte> bytes, int length)
     {

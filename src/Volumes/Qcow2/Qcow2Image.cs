@@ -67,11 +67,12 @@ public sealed class Qcow2Image
             var (name, from, bytes) = places[i];
             if (bytes > SizeBytes - from)
             {
-                throw new Qcow2Refused(Qcow2Fault.Truncated, $"its {name} ({bytes} bytes at {from}) lies behind its end at {SizeBytes}");
+                throw new Qcow2Refused(Qcow2Fault.Truncated, $"its {name} ({bytes} bytes at {from}) extends beyond its end at {SizeBytes}");
             }
             if (i > 0 && places[i - 1] is var before && before.From + before.Bytes > from)
             {
-                throw new Qcow2Refused(Qcow2Fault.BadTable, $"its {name} at {from} lies over its {before.Name} ({before.Bytes} bytes at {before.From})");
+                throw new Qcow2Refused(Qcow2Fault.BadTable,
+                    $"its {name} at {from} overlaps its {before.Name} ({before.Bytes} bytes at {before.From})");
             }
         }
 

@@ -78,7 +78,7 @@ public static class Qcow2Map
         var place = (long)(entry & Qcow2L2.OffsetBits);
         if (!header.IsOnCluster(place) || (place >= long.MaxValue - header.ClusterBytes))
         {
-            throw new Qcow2Refused(Qcow2Fault.BadEntry, $"an entry of its L2 tables points between clusters: {entry:x16}");
+            throw new Qcow2Refused(Qcow2Fault.BadEntry, $"an L2 table entry is not cluster-aligned: {entry:x16}");
         }
         // In a data file a cluster may lie at 0; only the flag tells it from none.
         var has = place != 0 || (header.HasDataFile && (entry & Qcow2L2.Copied) != 0);
@@ -91,7 +91,7 @@ public static class Qcow2Map
         var (allocated, zero) = ((bitmap >> part & 1) != 0, (bitmap >> (part + Qcow2L2.SubClusters) & 1) != 0);
         if ((allocated && zero) || (allocated && !has) || (entry & Qcow2L2.Zero) != 0)
         {
-            throw new Qcow2Refused(Qcow2Fault.BadEntry, $"sub-cluster {part} of an L2 entry contradicts itself: {entry:x16} {bitmap:x16}");
+            throw new Qcow2Refused(Qcow2Fault.BadEntry, $"sub-cluster {part} of an L2 entry is inconsistent: {entry:x16} {bitmap:x16}");
         }
         long? inside = has ? place + ((long)part * header.ClusterBytes / Qcow2L2.SubClusters) : null;
         return zero ? (MapKind.Zero, inside) : allocated ? (MapKind.Data, inside) : (MapKind.Unallocated, null);
@@ -101,10 +101,10 @@ public static class Qcow2Map
     {
         var offset = (long)(entry & Qcow2L2.OffsetBits);
         return !image.Header.IsOnCluster(offset)
-            ? throw new Qcow2Refused(Qcow2Fault.BadEntry, $"an L2 table at {offset} does not begin on a cluster")
+            ? throw new Qcow2Refused(Qcow2Fault.BadEntry, $"an L2 table at {offset} is not cluster-aligned")
             : offset < image.SizeBytes
                 ? offset
-                : throw new Qcow2Refused(Qcow2Fault.Truncated, $"an L2 table at {offset} lies behind its end at {image.SizeBytes}");
+                : throw new Qcow2Refused(Qcow2Fault.Truncated, $"an L2 table at {offset} is beyond its end at {image.SizeBytes}");
     }
 
     /// <returns>What is complete because <paramref name="next"/> does not continue it.</returns>

@@ -30,11 +30,11 @@ internal sealed class Qcow2RefcountTable
         var offset = (long)(entry & ~ReservedBits);
         if ((entry & ReservedBits) != 0 || offset < 0 || !image.Header.IsOnCluster(offset))
         {
-            throw new Qcow2Refused(Qcow2Fault.BadEntry, $"entry {index} of its refcount table is impossible: {entry:x16}");
+            throw new Qcow2Refused(Qcow2Fault.BadEntry, $"entry {index} of its refcount table is invalid: {entry:x16}");
         }
         return offset < image.SizeBytes
             ? offset
-            : throw new Qcow2Refused(Qcow2Fault.Truncated, $"refcount block {index} at {offset} lies behind its end at {image.SizeBytes}");
+            : throw new Qcow2Refused(Qcow2Fault.Truncated, $"refcount block {index} at {offset} is beyond its end at {image.SizeBytes}");
     }
 
     /// <summary>The last cluster of the image that is counted as used, from the end: as a rule one block is read.</summary>

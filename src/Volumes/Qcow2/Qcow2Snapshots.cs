@@ -23,7 +23,7 @@ internal static class Qcow2Snapshots
         {
             if (at - image.Header.SnapshotTableOffset > LargestTableBytes || at > image.SizeBytes - EntryBytes)
             {
-                throw new Qcow2Refused(Qcow2Fault.Truncated, $"its table of {image.Header.Snapshots} snapshots does not end inside it");
+                throw new Qcow2Refused(Qcow2Fault.Truncated, $"its table of {image.Header.Snapshots} snapshots extends beyond its end");
             }
             await image.Source.ReadAsync(at, entry);
             var (offset, entries) = (BinaryPrimitives.ReadUInt64BigEndian(entry), BinaryPrimitives.ReadUInt32BigEndian(entry.AsSpan(8)));
@@ -33,7 +33,7 @@ internal static class Qcow2Snapshots
             at = (at + 7) & ~7L;
             if (entries > MostL1Entries || !image.MayHoldTable(offset, entries))
             {
-                sink.Wrong(Qcow2Fault.BadTable, $"the L1 table of snapshot {i} ({entries} entries at {offset}) is not possible");
+                sink.Wrong(Qcow2Fault.BadTable, $"the L1 table of snapshot {i} ({entries} entries at {offset}) is invalid");
                 continue;
             }
             yield return ((long)offset, (int)entries);

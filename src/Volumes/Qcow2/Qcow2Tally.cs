@@ -50,7 +50,7 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
         var first = offsetBytes >> image.Header.ClusterBits;
         if (offsetBytes > long.MaxValue - lengthBytes || (offsetBytes + lengthBytes - 1) >> image.Header.ClusterBits >= counted.Length)
         {
-            Wrong(Qcow2Fault.Truncated, $"{lengthBytes} bytes at {offsetBytes} lie behind its end at {image.SizeBytes}");
+            Wrong(Qcow2Fault.Truncated, $"{lengthBytes} bytes at {offsetBytes} are beyond its end at {image.SizeBytes}");
             return;
         }
         for (var at = first; at <= (offsetBytes + lengthBytes - 1) >> image.Header.ClusterBits; at++)
@@ -60,7 +60,9 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
         if (copied is { } says && says != (stored[first] == 1))
         {
             // The flag says "write in place": with a refcount above 1 that would write into a snapshot.
-            Wrong(Qcow2Fault.BadEntry, $"the entry for the cluster at {offsetBytes} says that its refcount is {(says ? "" : "not ")}1; it is {stored[first]}");
+            Wrong(Qcow2Fault.BadEntry,
+                $"the entry for the cluster at {offsetBytes} indicates that its refcount is {(says ? "" : "not ")}1, but it is " +
+                $"{stored[first]}");
         }
     }
 

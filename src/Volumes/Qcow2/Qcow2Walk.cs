@@ -89,7 +89,7 @@ internal sealed class Qcow2Walk(Qcow2Image image, IQcow2References sink, bool ea
                 var (place, bytes) = Qcow2L2.CompressedPlace(entry, header.ClusterBits);
                 if (header.HasDataFile || (entry & Qcow2L2.Copied) != 0)
                 {
-                    sink.Wrong(Qcow2Fault.BadEntry, $"a compressed cluster is not possible here: {entry:x16} in the L2 table at {table}");
+                    sink.Wrong(Qcow2Fault.BadEntry, $"a compressed cluster is not allowed here: {entry:x16} in the L2 table at {table}");
                 }
                 sink.Uses(place, bytes);
                 Map(active, compressed: true);
@@ -136,12 +136,12 @@ internal sealed class Qcow2Walk(Qcow2Image image, IQcow2References sink, bool ea
     {
         if (offset < 0 || !header.IsOnCluster(offset))
         {
-            sink.Wrong(Qcow2Fault.BadEntry, $"a {what} at {offset} does not begin on a cluster");
+            sink.Wrong(Qcow2Fault.BadEntry, $"a {what} at {offset} is not cluster-aligned");
             return false;
         }
         if (offset >= image.SizeBytes && what == "L2 table")
         {
-            sink.Wrong(Qcow2Fault.Truncated, $"an L2 table at {offset} lies behind its end at {image.SizeBytes}");
+            sink.Wrong(Qcow2Fault.Truncated, $"an L2 table at {offset} is beyond its end at {image.SizeBytes}");
             return false;
         }
         sink.Uses(offset, length, copied);

@@ -42,7 +42,7 @@ static class Qcow2Whole
         }
 
         Qcow2Refused Missing(long at, long bytes) =>
-            new(Qcow2Fault.Truncated, $"data of its disk, at least {bytes} bytes at {at}, would lie behind its end at {image.SizeBytes}");
+            new(Qcow2Fault.Truncated, $"disk data, at least {bytes} bytes at {at}, would be beyond its end at {image.SizeBytes}");
     }
 
     /// <summary>QEMU unpacks zeros behind the end of the file, too, and takes what comes of it. A zstd cluster it refuses.</summary>

@@ -131,7 +131,8 @@ public sealed class Qcow2Writer
     {
         if (offsetBytes < reached || offsetBytes % ClusterBytes != 0 || offsetBytes + lengthBytes > sizeBytes || (lengthBytes % ClusterBytes != 0 && offsetBytes + lengthBytes != sizeBytes))
         {
-            throw new InvalidOperationException($"{lengthBytes} bytes at {offsetBytes} of {sizeBytes} are not the next clusters behind {reached}.");
+            throw new InvalidOperationException(
+                $"{lengthBytes} bytes at {offsetBytes} of {sizeBytes} are not the next clusters after {reached}.");
         }
         reached = offsetBytes + lengthBytes;
     }

@@ -63,13 +63,13 @@ public static class SizeText
         return error switch
         {
             SizeError.None => "",
-            SizeError.Empty => "no size was given; write for example 8G",
-            SizeError.Zero => $"size '{shown}' is zero; write for example 8G",
-            SizeError.Negative => $"size '{shown}' is negative; sizes are absolute, write for example 8G",
+            SizeError.Empty => "no size was specified; use a value such as 8G",
+            SizeError.Zero => $"size '{shown}' is zero; use a value such as 8G",
+            SizeError.Negative => $"size '{shown}' is negative; sizes are absolute, so use a value such as 8G",
             SizeError.UnknownUnit => $"size '{shown}' has an unknown unit; K, M, G and T are powers of 1024, a bare number is bytes",
             SizeError.NotWholeBytes => $"size '{shown}' is not a whole number of bytes; did you mean '{shown}G'?",
             SizeError.TooLarge => $"size '{shown}' is more than the {Format(maximumBytes)} allowed here",
-            _ => $"size '{shown}' is not a number; write for example 8G, 512M, 1.5T or a number of bytes",
+            _ => $"size '{shown}' is not a number; use a value such as 8G, 512M, 1.5T or a number of bytes",
         };
     }
 

@@ -26,7 +26,7 @@ public sealed record AuthorityRecord(Guid Pool, ulong Sequence, byte[] Certifica
     {
         if (Certificate.Length is 0 or > MostBytes)
         {
-            throw new InvalidOperationException($"a certificate of {Certificate.Length} bytes has no room here");
+            throw new InvalidOperationException($"a certificate of {Certificate.Length} bytes does not fit in the record");
         }
 
         SectorSeal.Open(sector, Magic, Version);

@@ -41,8 +41,9 @@ public sealed record GrantRecord(
         : Secret.Length != 2 * SecretBytes || !Secret.All(char.IsAsciiHexDigitUpper) ? "the secret's hash is not 64 hexadecimal digits"
         : Name.Length == 0 ? "it has no name"
         // In an address they mean something else.
-        : Name is "." or ".." ? $"'{Name}' cannot be a name"
-        : SectorText.ProblemOf("name", Name, MostTextBytes, blanks: true) ?? SectorText.ProblemOf("name of who made it", By, MostTextBytes, blanks: true);
+        : Name is "." or ".." ? $"'{Name}' is not a valid name"
+        : SectorText.ProblemOf("name", Name, MostTextBytes, blanks: true) ?? SectorText.ProblemOf(
+            "creator's name", By, MostTextBytes, blanks: true);
 
     /// <param name="sector">One sector, 512 or 4096 bytes.</param>
     /// <exception cref="InvalidOperationException">A value does not fit; ask <see cref="Problem"/> first.</exception>

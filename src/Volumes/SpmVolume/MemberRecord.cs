@@ -46,10 +46,11 @@ public sealed record MemberRecord(
     /// <returns>Why this cannot be written, for people; null when it can.</returns>
     public string? Problem() =>
         !SpmLayout.IsHost(Host) ? $"host id {Host} is not between 1 and {SpmLayout.Hosts}"
-        : Port is < 0 or > ushort.MaxValue || (Port == 0) != (Address.Length == 0) ? $"port {Port} does not go with the address '{Address}'"
-        : Reached is < 0 or > byte.MaxValue ? $"{Reached} hosts cannot be reached"
+        : Port is < 0 or > ushort.MaxValue || (Port == 0) != (Address.Length == 0)
+            ? $"port {Port} is not valid with the address '{Address}'"
+        : Reached is < 0 or > byte.MaxValue ? $"{Reached} is not a valid number of reachable hosts"
         : !IsKey(Key) || (NextKey.Length > 0 && !IsKey(NextKey)) ? "a key's hash is not 64 hexadecimal digits"
-        : SectorText.ProblemOf("address for messages", Address, MostAddressBytes);
+        : SectorText.ProblemOf("messaging address", Address, MostAddressBytes);
 
     /// <param name="sector">One sector, 512 or 4096 bytes.</param>
     /// <exception cref="InvalidOperationException">A value does not fit; ask <see cref="Problem"/> first.</exception>

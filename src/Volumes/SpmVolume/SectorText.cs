@@ -13,17 +13,17 @@ internal static class SectorText
     {
         if (text.Any(c => char.IsControl(c) || (char.IsWhiteSpace(c) && !(blanks && c == ' '))))
         {
-            return $"the {what} has {(blanks ? "" : "blanks or ")}control characters; leave them out";
+            return $"the {what} has {(blanks ? "" : "blanks or ")}control characters; remove them";
         }
 
         try
         {
             var bytes = Encoding.GetByteCount(text);
-            return bytes <= most ? null : $"the {what} is {bytes} bytes long, at most {most} fit; shorten it";
+            return bytes <= most ? null : $"the {what} is {bytes} bytes long, but the maximum is {most}; shorten it";
         }
         catch (EncoderFallbackException)
         {
-            return $"the {what} is not text";
+            return $"the {what} is not valid text";
         }
     }
 

@@ -28,7 +28,8 @@ public abstract record ImageChain
         {
             if (!seen.Add(at.Uuid))
             {
-                return new Broken(VolumeProblemKind.ChainLoop, $"its chain of parents comes back to {at.Name}, so it cannot be opened. Correct the PUUID of one of {List(chain)}");
+                return new Broken(VolumeProblemKind.ChainLoop,
+                    $"its parent chain loops back to {at.Name}, so it cannot be opened. Correct the PUUID of one of {List(chain)}");
             }
 
             chain.Add(at);
@@ -49,7 +50,7 @@ public abstract record ImageChain
 
             if (at.Slot is { Format: VolumeFormat.Raw })
             {
-                return new Broken(VolumeProblemKind.ChainBroken, $"{at.Name} is raw but names a parent; a raw volume cannot have one");
+                return new Broken(VolumeProblemKind.ChainBroken, $"{at.Name} is raw but has a parent; a raw volume cannot have one");
             }
 
             at = parent;

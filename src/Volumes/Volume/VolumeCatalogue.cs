@@ -64,7 +64,8 @@ public static class VolumeCatalogue
             volume.Parent != Guid.Empty && ImageChain.Of(volume, byUuid.GetValueOrDefault) is ImageChain.Broken broken ? With(volume, broken.Kind, broken.Text)
             : volume.Tags.PartOf is { } gone && !byUuid.ContainsKey(gone) ? With(
                 volume, VolumeProblemKind.HalfMerged,
-                $"a merge of volume {gone} into it stopped half-way, and that volume was deleted since: this one holds a part of both. 'spm volume set {volume.Name} --legality legal' makes it usable as it is")
+                $"a merge of volume {gone} into it was interrupted, and that volume has since been deleted: " +
+                $"this volume holds a mix of both. 'spm volume set {volume.Name} --legality legal' makes it usable as is")
             : volume;
     }
 

@@ -34,7 +34,8 @@ public sealed record VolumeInfo(
 
     /// <summary>Why it is used only through the volume above it; null when it is a disk by itself.</summary>
     public string? WhyNotAlone => Tags.PartOf is { } volume
-        ? $"a merge of volume {volume} into it stopped half-way, so it holds a part of both and is right only when it is read through that one. Merge {volume} again first"
+        ? $"a merge of volume {volume} into it was interrupted, so it holds a mix of both and is consistent only when read through that " +
+          $"volume. Merge {volume} again first"
         : null;
 
     public bool Has(VolumeProblemKind kind) => Problems.Any(problem => problem.Kind == kind);

@@ -27,7 +27,9 @@ internal static class VolumeJoin
         if (tags.Slot is { } slot && users[slot].Count() > 1)
         {
             // Two volumes in one slot: whichever is written next destroys what the domain knows of the other.
-            Add(VolumeProblemKind.SharedSlot, $"slot {slot} is also named by {string.Join(", ", users[slot].Where(name => name != facts.Name))}; the image UUID in the slot decides to which volume it belongs");
+            Add(VolumeProblemKind.SharedSlot,
+                $"slot {slot} is also claimed by {string.Join(", ", users[slot].Where(name => name != facts.Name))}; " +
+                "the image UUID in the slot determines which volume owns it");
         }
 
         // Before creation has ended the slot may hold anything, a former volume's text for one.
@@ -49,18 +51,21 @@ internal static class VolumeJoin
     {
         if (tags.Initializing)
         {
-            add(VolumeProblemKind.Initializing, "its creation has not ended; if no task is creating it, delete it");
+            add(VolumeProblemKind.Initializing, "its creation has not completed; if no task is creating it, delete it");
             return;
         }
 
         if (tags.Removal != RemovalMark.None)
         {
-            add(VolumeProblemKind.BeingRemoved, "its deletion has begun; it ends when no host can write to the volume any more");
+            add(VolumeProblemKind.BeingRemoved, "its deletion has begun and completes when no host can write to the volume any more");
         }
 
         if (tags.MovedFrom is { } source)
         {
-            add(VolumeProblemKind.Arriving, $"it is being moved here from domain {source} and is usable when it is deleted there; repeat 'spm volume move', which continues. If that domain is lost for good, remove the tag {VolumeTags.MovedPrefix}{source} (lvchange --deltag) and set '--legality legal'");
+            add(VolumeProblemKind.Arriving,
+                $"it is being moved here from domain {source} and becomes usable once it is deleted there; repeat 'spm volume move' to " +
+                $"continue. If that domain is permanently lost, remove the tag {VolumeTags.MovedPrefix}{source} (lvchange --deltag) and " +
+                "set '--legality legal'");
         }
 
         var missing = string.Join(", ", new[] { tags.Image is null ? "IU_" : null, tags.Parent is null ? "PU_" : null, tags.Slot is null ? "MD_" : null }.OfType<string>());
@@ -86,17 +91,20 @@ internal static class VolumeJoin
         {
             if (slot.Domain != domain || (tags.Image is { } image && slot.Image != image))
             {
-                add(VolumeProblemKind.SlotOfAnother, $"slot {number} describes image {slot.Image} of domain {slot.Domain}, which the tags do not; it was written for another volume");
+                add(VolumeProblemKind.SlotOfAnother,
+                    $"slot {number} describes image {slot.Image} of domain {slot.Domain}, which does not match the tags; " +
+                    "it was written for another volume");
             }
 
             if (tags.Parent is { } parent && parent != slot.Parent)
             {
-                add(VolumeProblemKind.ParentsDiffer, $"the tag names parent {parent}, slot {number} names {slot.Parent}; the parent in the slot is used");
+                add(VolumeProblemKind.ParentsDiffer,
+                    $"the tag specifies parent {parent}, but slot {number} specifies {slot.Parent}; the parent in the slot is used");
             }
 
             if (slot.Legality != VolumeLegality.Legal && tags.MovedFrom is null)
             {
-                add(VolumeProblemKind.Illegal, $"slot {number} says {slot.Legality}: an operation on its content has not ended");
+                add(VolumeProblemKind.Illegal, $"slot {number} marks it {slot.Legality}: an operation on its content has not completed");
             }
         }
 
@@ -107,7 +115,8 @@ internal static class VolumeJoin
     {
         if (reading.Agreement == SlotAgreement.AgreesWithPrevious)
         {
-            add(VolumeProblemKind.ChangeNotFinished, $"a change of slot {number} was begun but not written; its former text is used");
+            add(VolumeProblemKind.ChangeNotFinished,
+                $"a change to slot {number} was started but not written; its previous content is used");
         }
         else if (reading.Agreement is not (SlotAgreement.Agrees or SlotAgreement.NoRecord))
         {
@@ -122,7 +131,7 @@ internal static class VolumeJoin
 
     private static string Contradiction(SlotReading reading) => reading.Agreement switch
     {
-        SlotAgreement.OtherSlot => $"it was written for slot {reading.Record?.Slot}; the storage wrote it to the wrong place",
+        SlotAgreement.OtherSlot => $"it was written for slot {reading.Record?.Slot}; the storage misdirected a write",
         SlotAgreement.OtherDomain => $"it was written in domain {reading.Record?.Domain}; the LUN may be a copy",
         SlotAgreement.DamagedRecord => Explanation.Of(reading.RecordError),
         _ => "another program wrote the slot later, or it is damaged; compare it with the qcow2 header",
@@ -132,7 +141,10 @@ internal static class VolumeJoin
     {
         if (slot.Format == VolumeFormat.Raw && sizeBytes < slot.CapacityBytes)
         {
-            add(VolumeProblemKind.SizeMismatch, $"it is raw with a capacity of {SizeText.Format(slot.CapacityBytes)}, but its LV has only {SizeText.Format(sizeBytes)}: another program made it smaller. 'spm metadata restore' restores former metadata; lvextend would give it other extents, with old data in them");
+            add(VolumeProblemKind.SizeMismatch,
+                $"it is raw with a capacity of {SizeText.Format(slot.CapacityBytes)}, but its LV has only {SizeText.Format(sizeBytes)}: " +
+                "another program shrank it. 'spm metadata restore' restores earlier metadata; " +
+                "lvextend would allocate different extents, which contain stale data");
         }
         else if (slot.Format == VolumeFormat.Cow && sizeBytes > CowSizes.MaximumBytes(slot.CapacityBytes))
         {

@@ -42,7 +42,7 @@ public static class VolumeReference
         var all = volumes.ToImmutableArray();
         if (reference.Length == 0)
         {
-            return new VolumeResolution.Unknown("no volume was named; give its uuid, the beginning of it, or its alias");
+            return new VolumeResolution.Unknown("no volume was specified; give its uuid, a uuid prefix, or its alias");
         }
 
         if (Guid.TryParseExact(reference, "D", out var uuid) && all.FirstOrDefault(volume => volume.Uuid == uuid) is { } exact)
@@ -58,7 +58,8 @@ public static class VolumeReference
             [var one, var other] when (Heir(one, other) ?? Heir(other, one)) is { } heir && one.Alias == reference && other.Alias == reference => new VolumeResolution.Found(heir),
             [] => new VolumeResolution.Unknown(
                 $"no volume has the uuid or alias '{Shown(reference)}', or a uuid that begins with it (at least {ShortestPrefix} characters); 'spm volume list' shows all volumes"),
-            _ => new VolumeResolution.Ambiguous(candidates, $"'{Shown(reference)}' matches {candidates.Length} volumes, give the uuid of one: {List(candidates)}"),
+            _ => new VolumeResolution.Ambiguous(candidates,
+                $"'{Shown(reference)}' matches {candidates.Length} volumes; specify one by its uuid: {List(candidates)}"),
         };
     }
 

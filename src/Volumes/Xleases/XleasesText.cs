@@ -20,7 +20,9 @@ internal static class XleasesText
     {
         if (!Fits(name, field.Length))
         {
-            throw new ArgumentException($"'{name}' cannot stand in the index: at most {field.Length} printable ASCII characters without blanks are needed", nameof(name));
+            throw new ArgumentException(
+                $"'{name}' cannot be stored in the index: use at most {field.Length} printable ASCII characters without " +
+                "blanks", nameof(name));
         }
 
         field.Clear();
