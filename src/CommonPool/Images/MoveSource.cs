@@ -70,7 +70,7 @@ abstract class MoveSource(ImageWork work) : IMoveSource
                 var now = Movable(work.Find(chain[0].Name));
                 if (!now.Select(volume => volume.Uuid).SequenceEqual(chain.Select(volume => volume.Uuid)))
                 {
-                    throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed meanwhile; check it and try again.");
+                    throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed in the meantime; check it and try again.");
                 }
                 await work.RefuseCoveredAsync(now[0]);
                 await copy(new Leaving(this, await DescribeAsync(now), now));
