@@ -15,7 +15,7 @@ public sealed class VolumeHeaderTests
     public async Task A_volume_that_stands_alone_names_nothing()
     {
         Assert.Null(await FaultAsync(Header(), hasParent: false));
-        Assert.Contains("it has no parent", await FaultAsync(Header(backing: Parent), hasParent: false), StringComparison.Ordinal);
+        Assert.Contains("the volume has no parent", await FaultAsync(Header(backing: Parent), hasParent: false), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -44,14 +44,14 @@ public sealed class VolumeHeaderTests
     [InlineData($"{Parent}\n/etc/shadow")]
     [InlineData($"../../{Parent}")]
     public async Task Any_other_name_below_is_refused(string name) =>
-        Assert.Contains("which is no volume", await FaultAsync(Header(backing: name), hasParent: true), StringComparison.Ordinal);
+        Assert.Contains("which is not a volume", await FaultAsync(Header(backing: name), hasParent: true), StringComparison.Ordinal);
 
     [Fact]
     public async Task Data_in_another_file_is_refused_by_its_name()
     {
         var fault = await FaultAsync(Header(incompatible: 4, dataFile: "/etc/shadow"), hasParent: false);
-        Assert.Contains("its data is in another file, '/etc/shadow'", fault, StringComparison.Ordinal);
-        Assert.Contains("in another file", await FaultAsync(Header(incompatible: 4), hasParent: true), StringComparison.Ordinal);
+        Assert.Contains("refers to an external data file, '/etc/shadow'", fault, StringComparison.Ordinal);
+        Assert.Contains("an external data file", await FaultAsync(Header(incompatible: 4), hasParent: true), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class VolumeHeaderTests
     [Fact]
     public async Task A_header_that_is_gone_is_told_from_a_wrong_one()
     {
-        Assert.Contains("header is gone", await FaultAsync(new byte[4096], hasParent: false), StringComparison.Ordinal);
+        Assert.Contains("header has been overwritten", await FaultAsync(new byte[4096], hasParent: false), StringComparison.Ordinal);
         var wrong = Header();
         wrong[7] = 9;
         Assert.Contains("is damaged: its version is 9", await FaultAsync(wrong, hasParent: false), StringComparison.Ordinal);

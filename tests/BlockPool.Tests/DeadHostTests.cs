@@ -23,7 +23,7 @@ public sealed class DeadHostTests
         Assert.False((await term.MapsOf(17).ReadOwnAsync()).IsReadable);
         await clock.PassAsync(member, TimeSpan.FromSeconds(10));
         var early = await Assert.ThrowsAsync<Refusal>(() => ConfirmAsync(member, term, "17", "17"));
-        var left = Regex.Match(early.Message, @"has not renewed its lease for \d+ s, and is proven dead in (\d+) s at the latest");
+        var left = Regex.Match(early.Message, @"has not renewed its lease for \d+ s and will be proven dead in at most (\d+) s");
         Assert.True(left.Success, early.Message);
 
         await clock.PassAsync(member, TimeSpan.FromSeconds(int.Parse(left.Groups[1].Value, CultureInfo.InvariantCulture)));
@@ -64,7 +64,7 @@ public sealed class DeadHostTests
         var meant = await KnownHost.FindAsync(member, "moved");
         Assert.Equal([3, 2], meant.Select(host => host.Id));
         var refusal = await Assert.ThrowsAsync<Refusal>(() => ConfirmAsync(member, term, "moved", "moved"));
-        Assert.Contains("several host ids: 3 (", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("several host ids have the name 'moved': 3 (", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("2 (free)", refusal.Message, StringComparison.Ordinal);
     }
 

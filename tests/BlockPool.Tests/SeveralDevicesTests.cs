@@ -52,7 +52,7 @@ public sealed class SeveralDevicesTests
     [Theory]
     [InlineData("a file system", "not empty")]
     [InlineData("another domain's device", "not empty")]
-    [InlineData("larger sectors", "sectors of 4096")]
+    [InlineData("larger sectors", "4096-byte sectors")]
     [InlineData("too small", "too small")]
     [InlineData("the first device", "first device of this domain")]
     [InlineData("not given", "was not given")]
@@ -180,7 +180,8 @@ public sealed class SeveralDevicesTests
         var before = second.Peek(0, 1 << 20);
         using var lun = Set(mine, second);
         var options = new DomainOptions(TestDomain.Uuid, WatchdogTimeoutSeconds: 0, Wipe: true) { Others = ["/dev/second"] };
-        Assert.Contains("another volume group", (await Assert.ThrowsAsync<Refusal>(() => TestDomain.Creator(lun).CreateAsync(options))).Message, StringComparison.Ordinal);
+        Assert.Contains("its current volume group",
+            (await Assert.ThrowsAsync<Refusal>(() => TestDomain.Creator(lun).CreateAsync(options))).Message, StringComparison.Ordinal);
         Assert.Equal(before, second.Peek(0, 1 << 20));
         Assert.Equal(0, mine.Writes);
     }
@@ -214,7 +215,9 @@ public sealed class SeveralDevicesTests
         Assert.Equal((given * Extent, onSecond * Extent, 4 * Extent), (space.FreeBytes, space.UnseenBytes, space.AllocatedBytes));
         var full = PoolRefusals.Of(await later.TryCreateAsync("large", given + 1), "volume large was not created", later.Group);
         Assert.Equal(
-            $"volume large was not created: the pool is full. {SizeText.Format((given + 1) * Extent)} are needed, {SizeText.Format(given * Extent)} are free; {SizeText.Format(onSecond * Extent)} more lie on devices that this host does not see, and cannot be used. Delete volumes or add a device.",
+            $"volume large was not created: the pool is full. {SizeText.Format((given + 1) * Extent)} are needed, " +
+            $"{SizeText.Format(given * Extent)} are free; another {SizeText.Format(onSecond * Extent)} are on devices " +
+            "that this host cannot see, and cannot be used. Delete volumes or add a device.",
             full.Message);
         var near = await later.CreateAsync("near", 2);
         Assert.Equal(0, near.Segments[0].Areas[0].PvIndex);
@@ -264,7 +267,7 @@ public sealed class SeveralDevicesTests
         finder.Devices.Add(second);
         clock.Pass(TimeSpan.FromSeconds(6));
         await domain.LookForDevicesAsync();
-        Assert.Contains("have not returned", Assert.Single(domain.Devices.Missing()), StringComparison.Ordinal);
+        Assert.Contains("are still in flight", Assert.Single(domain.Devices.Missing()), StringComparison.Ordinal);
         former.Unlock(4096, 512);
         clock.Pass(TimeSpan.FromSeconds(6));
         await domain.LookForDevicesAsync();
@@ -307,7 +310,8 @@ public sealed class SeveralDevicesTests
         using var less = new LunSet(first.OpenAgain(), finder, clock);
         var domain = await PoolDomain.OpenAsync(less);
         var maps = new ActivationMaps(domain, 1, TestDomain.ThisMachine);
-        Assert.Contains("this host does not see", Assert.Single(await maps.AdoptAsync(2), note => note.Contains("slot 7", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("this host cannot see",
+            Assert.Single(await maps.AdoptAsync(2), note => note.Contains("slot 7", StringComparison.Ordinal)), StringComparison.Ordinal);
         Assert.Equal([7], (await maps.ReadOwnAsync()).Active().Select(entry => entry.Slot));
 
         finder.Devices.Add(second);

@@ -82,7 +82,7 @@ public sealed class VolumeFactsTests
         var beside = Guid.NewGuid();
         await term.Creation.CreateAsync(TestTerm.Request(beside, bytes: 0) with { Parent = $"{chain[1]}" });
         var refused = await Assert.ThrowsAsync<Refusal>(() => ChangeAsync(term, chain[3], new VolumeChange.Collapse()));
-        Assert.Contains($"{chain[1]} in it has 2 children", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"its volume {chain[1]} has 2 children", refused.Message, StringComparison.Ordinal);
         Assert.Equal(5, term.Term.Volumes.View().Volumes.Length);
 
         await term.Removal.DeleteAsync($"{beside}");

@@ -120,7 +120,7 @@ public sealed class BadInputTests
         await File.WriteAllTextAsync(text, (await File.ReadAllTextAsync(text)).Replace($"PUUID={Guid.Empty}", $"PUUID={top.Volume}", StringComparison.Ordinal));
 
         spm = await share.LeadAsync(2, cells: true);
-        Assert.All(await share.ListAsync(), volume => Assert.Contains("comes back to", string.Join(' ', volume.Problems)));
+        Assert.All(await share.ListAsync(), volume => Assert.Contains("loops back to", string.Join(' ', volume.Problems)));
         await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new VolumeChange.Merge { Volume = top.Volume }));
         await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new DeleteVolumeRequest(disk.Volume)));
         await spm.StopAsync();
@@ -142,7 +142,7 @@ public sealed class BadInputTests
         var before = DomainState.Names(share.At("images"));
 
         spm = await share.LeadAsync(2, cells: true);
-        Assert.Contains("2 disks have a volume of this uuid", Assert.Single(Assert.Single(await share.ListAsync()).Problems));
+        Assert.Contains("2 disks have a volume with this uuid", Assert.Single(Assert.Single(await share.ListAsync()).Problems));
         foreach (var refused in (Func<Task>[])[
             () => spm.AskAsync(new DeleteVolumeRequest("twice")), () => spm.AskAsync(new VolumeChange.Describe("once") { Volume = "twice" }),
             () => spm.AskAsync(new VolumeChange.Set(NextGeneration: true) { Volume = "twice" }), () => spm.CreateAsync(parent: "twice"),

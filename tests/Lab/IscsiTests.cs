@@ -34,7 +34,8 @@ public class IscsiTests(ITestOutputHelper output)
         // Without any, what is written waits; multipathd brings each path back by itself.
         await iscsi.CutAsync(1);
         var none = await node.SeenAsync(0);
-        Assert.Contains((await node.StatusAsync()).Warnings, warning => warning.Contains("no usable path: I/O waits", StringComparison.Ordinal));
+        Assert.Contains((await node.StatusAsync()).Warnings,
+            warning => warning.Contains("no usable path: I/O is queued", StringComparison.Ordinal));
         var before = await node.WrittenAsync();
         await iscsi.JoinAsync(1);
         await node.WritesOnAsync();

@@ -33,7 +33,8 @@ public class MultipathTests(ITestOutputHelper output)
         // Without any, what is written waits; the lease lasts for 16 s.
         await host.SetPathAsync(two, LabPathState.Failing);
         await node.SeenAsync(0);
-        Assert.Contains((await node.StatusAsync()).Warnings, warning => warning.Contains("no usable path: I/O waits", StringComparison.Ordinal));
+        Assert.Contains((await node.StatusAsync()).Warnings,
+            warning => warning.Contains("no usable path: I/O is queued", StringComparison.Ordinal));
         var before = await node.WrittenAsync();
         await host.SetPathAsync(two, LabPathState.Whole);
         await host.DoAsync($"dmsetup message {Wwid} 0 reinstate_path {second}");

@@ -200,7 +200,7 @@ public class VolumeTests(BtrfsDisk disk)
         { "are less than the 64 MiB of 'db'", new CreateVolumeRequest($"{Guid.NewGuid()}", null, 4096, "raw", null, Parent: "db") },
         { "no volume has the uuid or alias", new DeleteVolumeRequest("nobody") },
         { "is not possible; 1 byte to", new CreateVolumeRequest($"{Guid.NewGuid()}", null, long.MaxValue, "raw", null) },
-        { "does not begin or end with a space", new CreateVolumeRequest($"{Guid.NewGuid()}", null, 4096, "raw", " x") },
+        { "no leading or trailing space", new CreateVolumeRequest($"{Guid.NewGuid()}", null, 4096, "raw", " x") },
         { "has to be a uuid", new CreateVolumeRequest("x", null, 4096, "raw", null) },
         { "are needed, and", new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1L << 42, "raw", null, Preallocate: true) },
         { "is no address of a template", new AddTemplateRequest($"{Guid.NewGuid()}", "gopher://x", "raw") },

@@ -251,7 +251,7 @@ public sealed class DraftTests
     [InlineData("\"pv0\", 12\n", "\"pv0\", 63\n", "which has 63")]
     [InlineData("\"pv0\", 12\n", "\"pv9\", 12\n", "neither a physical nor a logical volume")]
     [InlineData("home {", "root {", "two volumes have the name 'root'")]
-    [InlineData("segment_count = 1", "segment_count = 2", "segment_count says 2")]
+    [InlineData("segment_count = 1", "segment_count = 2", "segment_count is 2")]
     [InlineData("start_extent = 0", "start_extent = 1", "instead of 0")]
     [InlineData("extent_count = 4", "extent_count = 0", "missing or out of range")]
     [InlineData("version = 1", "version = 2", "version = 1 is missing")]

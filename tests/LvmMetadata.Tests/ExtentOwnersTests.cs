@@ -33,9 +33,9 @@ public sealed class ExtentOwnersTests
         var group = (await MetadataReader.ReadAsync(new FixtureFolder("f01-single-pv").Pvs())).Group!;
         var (owners, pv) = (new ExtentOwners(group), group.PhysicalVolumes[0]);
         var end = pv.ExtentStartBytes + (pv.ExtentCount * group.ExtentSizeBytes);
-        Assert.Contains("not for volumes", owners.Objection("v", pv.Uuid, 0, 512), StringComparison.Ordinal);
-        Assert.Contains("not for volumes", owners.Objection("v", pv.Uuid, end - 512, 1024), StringComparison.Ordinal);
-        Assert.Contains("not for volumes", owners.Objection("v", pv.Uuid, long.MaxValue, 512), StringComparison.Ordinal);
-        Assert.Contains("none of the group's", owners.Objection("v", default, end - 512, 512), StringComparison.Ordinal);
+        Assert.Contains("outside the data area", owners.Objection("v", pv.Uuid, 0, 512), StringComparison.Ordinal);
+        Assert.Contains("outside the data area", owners.Objection("v", pv.Uuid, end - 512, 1024), StringComparison.Ordinal);
+        Assert.Contains("outside the data area", owners.Objection("v", pv.Uuid, long.MaxValue, 512), StringComparison.Ordinal);
+        Assert.Contains("not in the volume group", owners.Objection("v", default, end - 512, 512), StringComparison.Ordinal);
     }
 }

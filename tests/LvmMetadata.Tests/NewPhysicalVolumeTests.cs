@@ -43,7 +43,8 @@ public sealed class NewPhysicalVolumeTests
     {
         var (first, second) = (await Lab.NewGroupAsync(areaBytes: Area), new MemoryPv(1L << 30, name: "pv1"));
         await AddAsync(await LeadAsync(first, 2), second, 2);
-        Assert.Contains("not among the devices", (await MetadataReader.ReadAsync([first])).WriteProblem, StringComparison.Ordinal);
+        Assert.Contains("not among the specified devices", (await MetadataReader.ReadAsync([first])).WriteProblem,
+            StringComparison.Ordinal);
         Assert.Null((await MetadataReader.ReadAsync([first], null, othersElsewhere: true)).Problem);
         var store = await LeadAsync(first, 3);
         Assert.IsType<CommitOutcome.Committed>(await store.CommitAsync(Lab.Create(store.Current, "v", 1), new TestGuard(3), "d"));

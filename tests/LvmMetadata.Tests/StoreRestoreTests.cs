@@ -59,8 +59,10 @@ public sealed class StoreRestoreTests
         var pv = await Lab.NewGroupAsync();
         var kept = await KeepAsync(pv, ["a"], epoch: 5);
         Assert.Equal(new TakeOverOutcome.EpochNotAbove(5), await RestoreAsync(pv, kept, 5));
-        Assert.Contains("is of 'vg'", Reason(await RestoreAsync(pv, Changed(kept, $"{kept.Uuid}", $"{Lab.Uuid(77)}"), 6)), StringComparison.Ordinal);
-        Assert.Contains("not among the devices", Reason(await RestoreAsync(pv, Changed(kept, $"{kept.PhysicalVolumes[0].Uuid}", $"{Lab.Uuid(78)}"), 6)), StringComparison.Ordinal);
+        Assert.Contains("to restore belongs to 'vg'", Reason(await RestoreAsync(pv, Changed(kept, $"{kept.Uuid}", $"{Lab.Uuid(77)}"), 6)),
+            StringComparison.Ordinal);
+        Assert.Contains("not among the specified devices", Reason(await RestoreAsync(pv,
+            Changed(kept, $"{kept.PhysicalVolumes[0].Uuid}", $"{Lab.Uuid(78)}"), 6)), StringComparison.Ordinal);
         Assert.Contains("its extents end at", Reason(await RestoreAsync(pv, Changed(kept, "\npe_count = ", "\npe_count = 9"), 6)), StringComparison.Ordinal);
         Assert.Contains("exported", Reason(await RestoreAsync(pv, Changed(kept, "\"RESIZEABLE\"", "\"RESIZEABLE\", \"EXPORTED\""), 6)), StringComparison.Ordinal);
         Assert.DoesNotContain(pv.Journal, io => io.Kind == PvIoKind.Write && io.Data.AsSpan().IndexOf("restore what"u8) >= 0);

@@ -174,7 +174,7 @@ public sealed class StoreTests
         pv.Journal.Clear();
 
         var refused = Assert.IsType<TakeOverOutcome.NotIssued>(await store.TakeOverAsync(new TestGuard(2)));
-        Assert.Contains("1 used metadata copies, writing needs 2", refused.Reason);
+        Assert.Contains("1 active metadata copies, but writing requires 2", refused.Reason);
         Assert.DoesNotContain(pv.Journal, io => io.Kind == PvIoKind.Write);
     }
 

@@ -14,7 +14,7 @@ public class QueueLimitTests
     [InlineData("on", "Forever { }")]
     [InlineData("off", "None { }")]
     [InlineData("-", "None { }")]
-    [InlineData("12 sec", "Unknown { Why = multipathd says '12 sec' }")]
+    [InlineData("12 sec", "Unknown { Why = multipathd reports '12 sec' }")]
     public void What_multipathd_says_is_understood(string queueing, string limit) => Assert.Equal(limit, $"{QueueLimit.Of("lun", Maps(queueing), Configuration)}");
 
     [Fact]
@@ -42,7 +42,7 @@ public class QueueLimitTests
     [Fact]
     public void For_ever_and_not_at_all_are_told_with_the_cure()
     {
-        Assert.Contains("for ever", QueueAdvice.For("lun", new QueueLimit.Forever(), Timing));
+        Assert.Contains("indefinitely", QueueAdvice.For("lun", new QueueLimit.Forever(), Timing));
         Assert.Contains("overrides { no_path_retry 16 }", QueueAdvice.For("lun", new QueueLimit.None(), Timing));
         Assert.Null(QueueAdvice.For("lun", new QueueLimit.Unknown("multipathd does not answer"), Timing));
     }

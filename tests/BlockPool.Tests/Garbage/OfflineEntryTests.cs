@@ -20,7 +20,7 @@ public sealed class OfflineEntryTests
         await KilledVerbAsync(lun, term, TestDomain.ThisMachine.MachineId);
         var early = Assert.Single((await CollectAsync(member, term)).Items);
         Assert.False(early.Collected);
-        Assert.Contains("may be running", early.Outcome, StringComparison.Ordinal);
+        Assert.Contains("may still be running", early.Outcome, StringComparison.Ordinal);
         Assert.False((await term.MapsOf(Offline).ReadOwnAsync()).IsIdle);
 
         await clock.PassAsync(member, TimeSpan.FromSeconds(90));
@@ -31,8 +31,8 @@ public sealed class OfflineEntryTests
     }
 
     [Theory]
-    [InlineData(true, "another machine")]
-    [InlineData(false, "a process of this machine")]
+    [InlineData(true, "another host")]
+    [InlineData(false, "a process on this host")]
     public async Task That_of_another_machine_or_of_a_process_that_has_the_host_id_stays(bool isElsewhere, string why)
     {
         var (lun, member, term) = await clock.SpmAsync();

@@ -70,7 +70,8 @@ public sealed class LongNameTests
         var next = await TestDomain.LeadAsync(term.Lun.Copy(), epoch: 3, host: 2);
         await next.Recovery.TryAllAsync(CancellationToken.None);
         Assert.True(next.Term.Journal.Open.IsEmpty, string.Join("; ", next.Notes));
-        Assert.Contains(next.Notes, note => note.Contains("is taken back", StringComparison.Ordinal) && note.Contains("spm volume rename", StringComparison.Ordinal));
+        Assert.Contains(next.Notes, note => note.Contains("is rolled back", StringComparison.Ordinal)
+            && note.Contains("spm volume rename", StringComparison.Ordinal));
     }
 
     static async Task OverfullAsync(TestTerm term)

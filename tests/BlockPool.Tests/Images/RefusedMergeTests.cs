@@ -109,7 +109,7 @@ public sealed class RefusedMergeTests
         var next = await TestDomain.LeadAsync(term.Lun.Copy(), epoch: 3, host: 2);
         next.Cells.Refuse = at => at == "commit" && !canBeDone ? Refusal.Unavailable("Operation not supported") : null;
         await next.Recovery.TryAllAsync(CancellationToken.None);
-        Assert.Contains(next.Notes, note => note.Contains(canBeDone ? "now completed" : "is taken back", StringComparison.Ordinal));
+        Assert.Contains(next.Notes, note => note.Contains(canBeDone ? "now completed" : "is rolled back", StringComparison.Ordinal));
         Assert.Equal(canBeDone, next.Term.Volumes.Find(middle) is null);
         if (!canBeDone)
         {

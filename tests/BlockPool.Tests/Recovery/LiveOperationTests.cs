@@ -59,7 +59,7 @@ public sealed class LiveOperationTests
     {
         var term = await TestDomain.LeadAsync((await prepared.Value).Copy(), epoch: 3);
         var step = new LiveStep.Join(term.Work.Find("db").Uuid, Pulls: false, DeletesSnapshot: true) { Task = task };
-        Assert.Contains("not active on host id 5", (await Assert.ThrowsAsync<Refusal>(() => term.Live.StepAsync(step))).Message);
+        Assert.Contains("no longer active on host id 5", (await Assert.ThrowsAsync<Refusal>(() => term.Live.StepAsync(step))).Message);
 
         await UseAsync(term, ActivationMode.ReadWrite);
         await term.Live.StepAsync(step);

@@ -123,6 +123,6 @@ public sealed class RequestDeduplicatorTests
         await next.Recovery.TryAllAsync(CancellationToken.None);
         Assert.Equal("ready", Assert.Single(await TestDomain.VolumesAsync(disk)).State);
         var told = await Assert.ThrowsAsync<Refusal>(() => next.DeleteAsync(Id(1), volume));
-        Assert.Contains("did not happen", told.Message, StringComparison.Ordinal);
+        Assert.Contains("had no effect", told.Message, StringComparison.Ordinal);
     }
 }

@@ -163,7 +163,7 @@ public sealed class CliDevicesTests
         using var first = LvmTool.Attach(one.Image, 4096, second);
         (await CliSpm.RunAsync("domain", "create", "--lun", first.Device, "--device", second.Device, "--io-timeout", "1", "--watchdog-timeout", "0")).Succeeded();
         // Sectors of another size would be another domain's.
-        (await CliSpm.RunAsync("domain", "add-device", "--lun", first.Device, small.Path)).Refused("sectors of 512");
+        (await CliSpm.RunAsync("domain", "add-device", "--lun", first.Device, small.Path)).Refused("512-byte sectors");
         var disk = files.PathOf("disk");
         var bytes = new byte[(24 << 20) + 512];
         new Random(5).NextBytes(bytes);

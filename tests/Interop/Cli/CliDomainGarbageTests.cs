@@ -26,7 +26,7 @@ public sealed class CliDomainGarbageTests
         var before = lun.Fingerprint();
         var listed = (await CliSpm.RunAsync("domain", "gc", "--lun", lun.Path)).Succeeded().Output;
         Assert.Equal(before, lun.Fingerprint());
-        Assert.Contains($"{Begun}: its creation did not end", listed, StringComparison.Ordinal);
+        Assert.Contains($"{Begun}: its creation did not complete", listed, StringComparison.Ordinal);
         Assert.Contains($"{name}: it is marked for deletion", listed, StringComparison.Ordinal);
         Assert.Contains("theirs", listed, StringComparison.Ordinal);
         Assert.Contains("2 would be collected with --yes, 1 only reported; nothing was changed", listed, StringComparison.Ordinal);

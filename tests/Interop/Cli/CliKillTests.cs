@@ -116,7 +116,7 @@ public sealed class CliKillTests
 
     /// <summary>Killed between the two headers one copy is a commit behind, which the next SPM rolls forward (R5).</summary>
     static bool Excused(string finding, string uuid) =>
-        finding.StartsWith($"{uuid}: its creation has not ended", StringComparison.Ordinal) || IsStale(finding);
+        finding.StartsWith($"{uuid}: its creation has not completed", StringComparison.Ordinal) || IsStale(finding);
 
     static bool IsStale(string finding) => finding.Contains("stale: ", StringComparison.Ordinal);
 

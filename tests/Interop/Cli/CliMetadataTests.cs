@@ -53,7 +53,7 @@ public sealed class CliMetadataTests
         lun.Write(layout.Header(1), new byte[512]);
         (await CliSpm.RunAsync("volume", "list", "--lun", lun.Path)).Refused("no volume group can be read");
         var check = (await CliSpm.RunAsync("metadata", "check", "--lun", lun.Path)).Exits(1);
-        Assert.Contains("no header names it", check.Output);
+        Assert.Contains("no header points to it", check.Output);
 
         (await CliSpm.RunAsync("metadata", "restore", "--lun", lun.Path, "--file", files.PathOf("dump"), "--yes")).Succeeded();
         var kept = (await CliSpm.RunAsync("volume", "info", "kept", "--lun", lun.Path, "--json")).Succeeded().Json;
@@ -117,7 +117,7 @@ public sealed class CliMetadataTests
         (await CliSpm.RunAsync("volume", "extend", "first", "512M", "--lun", lun.Path)).Succeeded();
         lun.Write(layout.Header(1), old);
         var stale = (await CliSpm.RunAsync("metadata", "check", "--lun", lun.Path)).Exits(1);
-        Assert.Contains($"volume '{second}' (1 extents) is missing in the older one", stale.Output);
+        Assert.Contains($"volume '{second}' (1 extents) is missing from the older copy", stale.Output);
         Assert.Contains("4 extents instead of 1", stale.Output);
         Assert.Contains("stale", stale.Output);
 

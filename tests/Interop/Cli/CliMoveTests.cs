@@ -34,7 +34,8 @@ public sealed class CliMoveTests
             lun.Lvm.MustRun("vgck");
         }
         Assert.DoesNotContain("SPM_MOVED", there.Lvm.MustRun("lvs", "-o", "tags").Output, StringComparison.Ordinal);
-        (await CliSpm.RunAsync("volume", "move", "top", "--lun", here.Path, "--to-lun", there.Path)).Refused("none of that name is being moved");
+        (await CliSpm.RunAsync("volume", "move", "top", "--lun", here.Path, "--to-lun", there.Path))
+            .Refused("no volume of that name is being moved");
     }
 
     /// To and fro between two LUNs, killed somewhere each time.

@@ -32,7 +32,7 @@ public sealed class CliRemoveTests
             }
             (await CliSpm.RunAsync("domain", "remove", "--lun", lun.Path, "--yes")).Refused("host id 1", "Stop that node");
             (await CliSpm.RunAsync("domain", "remove", "--lun", lun.Path, "--yes", "--wait")).Refused("host id 1", "Stop that node");
-            (await CliSpm.RunAsync("domain", "create", "--lun", lun.Path, "--wipe")).Refused("nothing is wiped", "host id 1");
+            (await CliSpm.RunAsync("domain", "create", "--lun", lun.Path, "--wipe")).Refused("nothing was wiped", "host id 1");
             node.Kill();
             await node.WaitForExitAsync();
             // Killed, it did not give its host id back: that it is dead is to be proven, which takes 8 T.

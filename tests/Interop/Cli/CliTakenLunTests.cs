@@ -79,7 +79,7 @@ public sealed class CliTakenLunTests
         var before = lun.Fingerprint();
         (await CliSpm.RunAsync("domain", "create", "--lun", lun.Path)).Refused("LVM2 physical volume", "--wipe");
         (await CliSpm.RunAsync("domain", "info", "--lun", lun.Path)).Refused(lun.Path, "no volume group");
-        (await CliSpm.RunAsync("domain", "remove", "--lun", lun.Path, "--yes")).Refused("nothing is removed");
+        (await CliSpm.RunAsync("domain", "remove", "--lun", lun.Path, "--yes")).Refused("nothing was removed");
         Assert.Equal(before, lun.Fingerprint());
 
         lun.Lvm.MustRun("vgcreate", "others", lun.Path);
@@ -104,8 +104,8 @@ public sealed class CliTakenLunTests
         var ready = Assert.Single(tags, tag => tag == "RHAT_storage_domain");
         lun.Lvm.MustRun("vgchange", "--deltag", ready, "--addtag", ready + "_UNREADY", group);
         var before = lun.Fingerprint();
-        (await CliSpm.RunAsync("volume", "list", "--lun", lun.Path)).Refused("did not end", "spm domain remove");
-        (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "1G")).Refused("did not end", "spm domain remove");
+        (await CliSpm.RunAsync("volume", "list", "--lun", lun.Path)).Refused("did not complete", "spm domain remove");
+        (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "1G")).Refused("did not complete", "spm domain remove");
         (await CliSpm.RunAsync("domain", "create", "--lun", lun.Path)).Refused("not empty", "--wipe");
         (await CliSpm.RunAsync("domain", "remove", "--lun", lun.Path)).Refused("--yes");
         Assert.Equal(before, lun.Fingerprint());

@@ -32,8 +32,10 @@ public sealed class CliVolumeTests
         // The same request again makes no second one, and does not need the alias to agree.
         var again = (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "8G", "--uuid", Uuid, "--json")).Succeeded().Json;
         Assert.Equal(made.ToString(), again.ToString());
-        (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "9G", "--uuid", Uuid)).Refused("exists already", "another size");
-        (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "8G", "--format", "raw", "--uuid", Uuid)).Refused("exists already", "format");
+        (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "9G", "--uuid", Uuid))
+            .Refused("already exists", "a different size");
+        (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "8G", "--format", "raw", "--uuid", Uuid))
+            .Refused("already exists", "format");
 
         var larger = (await CliSpm.RunAsync("volume", "extend", Uuid, "1G", "--lun", lun.Path, "--json")).Succeeded().Json;
         Assert.Equal(CliLun.Gib, larger.GetProperty("allocatedBytes").GetInt64());

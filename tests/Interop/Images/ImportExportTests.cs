@@ -66,8 +66,10 @@ public sealed class ImportExportTests
         await File.WriteAllBytesAsync(At("nothing"), [], TestContext.Current.CancellationToken);
         foreach (var (name, format, why) in new[]
         {
-            ("layer", "qcow2", "backing file"), ("divided", "qcow2", "another file"), ("flat", "vmdk", "-flat.vmdk"), ("delta", "vmdk", "parent"),
-            ("raw", "qcow2", "magic"), ("raw", "vpc", "footer"), ("raw", "vmdk", "does not begin"), ("nothing", "raw", "empty"), ("absent", "raw", "could not find"),
+            ("layer", "qcow2", "backing file"), ("divided", "qcow2", "an external file"), ("flat", "vmdk", "-flat.vmdk"),
+                ("delta", "vmdk", "parent"),
+            ("raw", "qcow2", "magic"), ("raw", "vpc", "footer"), ("raw", "vmdk", "does not have the header"), ("nothing", "raw", "empty"),
+                ("absent", "raw", "could not find"),
         })
         {
             (await CliSpm.RunAsync("volume", "import", At(name), "--format", format, "--lun", lun.Path)).Refused(why);

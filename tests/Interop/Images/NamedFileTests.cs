@@ -20,7 +20,7 @@ public sealed class NamedFileTests
 
         foreach (var verb in new[] { new[] { "export", "disk", files.PathOf("out"), "--format", "raw" }, ["create", "--from", "disk"], ["resize", "disk", "2G"], ["reduce", "disk"] })
         {
-            (await CliSpm.RunAsync(["volume", .. verb, "--lun", lun.Path])).Refused("its data is in another file", secret);
+            (await CliSpm.RunAsync(["volume", .. verb, "--lun", lun.Path])).Refused("refers to an external data file", secret);
         }
         Assert.False(File.Exists(files.PathOf("out")));
         (await CliSpm.RunAsync("volume", "delete", "disk", "--lun", lun.Path)).Succeeded();

@@ -59,14 +59,14 @@ public sealed class LiveSnapshotTests
 
         await pool.RefusedAsync("snapshot create base", "it is a template");
         await pool.RefusedAsync("snapshot revert db s1 --yes", "Shut its guest down");
-        await pool.RefusedAsync(new GuestWork.Snapshot("s1"), "has a snapshot 's1' already");
-        await pool.RefusedAsync(new GuestWork.Snapshot("a@b"), "without '/' and '@'");
+        await pool.RefusedAsync(new GuestWork.Snapshot("s1"), "already has a snapshot 's1'");
+        await pool.RefusedAsync(new GuestWork.Snapshot("a@b"), "without '/' or '@'");
         await pool.RefusedAsync(new GuestWork.Snapshot("s2", "must"), "no guest agent");
         await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Disks = ["db", first.Result!.Volume] }, "named twice");
         await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Disks = ["db@s1"] }, "it is the parent");
         await pool.RefusedAsync(new GuestWork.Merge("none"), "has no snapshot 'none'");
         await pool.RefusedAsync(new GuestWork.Merge { Disks = ["db@empty"] }, "is a template");
-        await pool.RefusedAsync(new GuestWork.Resize(1 << 20), "not made smaller");
+        await pool.RefusedAsync(new GuestWork.Resize(1 << 20), "cannot be shrunk");
         await node.ActivateAsync("db@s1", readOnly: true);
         await pool.RefusedAsync(new GuestWork.Merge("s1"), "would see the merge");
         await node.DeactivateAsync("db@s1");

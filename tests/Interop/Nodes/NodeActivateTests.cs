@@ -45,10 +45,10 @@ public sealed partial class NodeActivateTests
         await NbdTool.RunAsync("qemu-io", "-f", "raw", "-c", "write -P 3 0 512", $"nbd+unix:///{Path.GetFileNameWithoutExtension(path)}?socket={path}");
         var refused = await cluster.SpmAsync("volume", "activate", "web", "--url", node.Url);
         Assert.Equal((1, ""), (refused.ExitCode, refused.Output));
-        Assert.Contains("its header is gone", refused.Errors, StringComparison.Ordinal);
+        Assert.Contains("its qcow2 header has been overwritten", refused.Errors, StringComparison.Ordinal);
         var check = await cluster.SpmAsync("domain", "check", "--lun", cluster.Lun);
         Assert.Equal(1, check.ExitCode);
-        Assert.Contains("its header is gone", check.Output + check.Errors, StringComparison.Ordinal);
+        Assert.Contains("its qcow2 header has been overwritten", check.Output + check.Errors, StringComparison.Ordinal);
 
         async Task<string> SpmAsync(string verb, params string[] rest)
         {

@@ -46,7 +46,7 @@ public sealed class NodeHostVerbTests
         await LeadsAsync(second, nodes);
         await first.SaysAsync("request record");
 
-        await RefusedAsync(cluster, "no host is called 'nobody'", "host", "handover", "--to", "nobody", "--url", first.Url);
+        await RefusedAsync(cluster, "no host is named 'nobody'", "host", "handover", "--to", "nobody", "--url", first.Url);
         await RefusedAsync(cluster, "was never used", "host", "maintenance", "77", "on", "--url", first.Url);
         await MustAsync(cluster, "host", "handover", "--to", $"{second.HostId}", "--url", first.Url); // it is so already
         await RefusedAsync(cluster, "not between 0 and 100", "host", "prefer", "1", "--level", "101", "--url", first.Url);
@@ -69,7 +69,7 @@ public sealed class NodeHostVerbTests
         await RefusedAsync(cluster, "was never used", Confirm("9", "x"));
         await RefusedAsync(cluster, "say which machine is dead", "host", "confirm-dead", $"{other.HostId}", "--url", spm.Url);
         await other.KillAsync();
-        await RefusedAsync(cluster, $"is called 'host{other.HostId}', not 'wrong'", Confirm($"{other.HostId}", "wrong"));
+        await RefusedAsync(cluster, $"is named 'host{other.HostId}', not 'wrong'", Confirm($"{other.HostId}", "wrong"));
         await Assert.ThrowsAsync<Refusal>(() => spm.Client.AskAsync(new DeleteVolumeRequest($"{volume}")));
 
         await NodeCluster.WaitAsync("its silence proves it dead", async () =>

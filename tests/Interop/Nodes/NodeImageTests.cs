@@ -137,7 +137,7 @@ public sealed class NodeImageTests
         await pool.ReadAsync(disk, "read -P 5 0 150M");
         Assert.Equal(reduced.AllocatedBytes, (await pool.Host.AskAsync(new VolumeChange.Reduce { Volume = disk })).AllocatedBytes);
         Assert.Equal("büro", (await pool.Host.AskAsync(new VolumeChange.Describe("büro") { Volume = disk })).Alias);
-        await pool.RefusedAsync("not made smaller", () => pool.Host.AskAsync(new VolumeChange.Resize(1 * Mib) { Volume = "büro" }));
+        await pool.RefusedAsync("cannot be shrunk", () => pool.Host.AskAsync(new VolumeChange.Resize(1 * Mib) { Volume = "büro" }));
         await pool.CheckAsync();
     }
 

@@ -19,7 +19,7 @@ public sealed class NodeLeaseTests
             Task<CliResult> AskAsync(params string[] words) => CliSpm.RunAsync([.. words, "--url", node.Url.Replace("http://", "", StringComparison.Ordinal)]);
             var name = $"backup{node.HostId}";
             (await AskAsync("lease", "create", "--name", name)).Succeeded();
-            (await AskAsync("lease", "create", "--name", name)).Refused("exists already");
+            (await AskAsync("lease", "create", "--name", name)).Refused("already exists");
             Assert.Contains((await AskAsync("lease", "list", "--json")).Succeeded().Json.EnumerateArray(), lease => lease.GetProperty("name").GetString() == name);
             var held = (await CliSpm.RunAsync("lease", "hold", "--lun", cluster.Lun, "--name", name, "--", CliSpm.Program, "lease", "list", "--url", node.Url)).Succeeded();
             Assert.Matches($"{name} +held", held.Output);

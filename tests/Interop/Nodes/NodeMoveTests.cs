@@ -28,7 +28,7 @@ public sealed class NodeMoveTests
         Assert.Equal(2, (await one.SpmAsync("volume", "move", top, "--url", here.Url, "--to-lun", other.Lun)).ExitCode);
         Refused("source and target are the same domain", await MoveAsync(one, top, here, here));
         Refused("is the parent of", await MoveAsync(one, "disk", here, there));
-        Refused("none of that name is being moved", await MoveAsync(one, "nothing", here, there));
+        Refused("no volume of that name is being moved", await MoveAsync(one, "nothing", here, there));
         await here.Client.ActivateAsync(top, readOnly: false);
         Refused("in use on the SPM's host", await MoveAsync(one, top, here, there));
         await here.Client.DeactivateAsync(top);

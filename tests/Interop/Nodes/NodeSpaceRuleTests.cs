@@ -27,12 +27,13 @@ public sealed class NodeSpaceRuleTests
         var filler = await NodeCluster.CreateVolumeAsync(other, free - reserve, "raw", noZero: true);
         var refusal = await Assert.ThrowsAsync<Refusal>(() => NodeCluster.CreateVolumeAsync(other));
         Assert.Equal(RefusalCode.NoSpace, refusal.Code);
-        Assert.Contains("kept for running guests", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("reserved for running guests", refusal.Message, StringComparison.Ordinal);
         refusal = await Assert.ThrowsAsync<Refusal>(() => NodeCluster.CreateVolumeAsync(other, 6 * size));
         Assert.Contains("over-commit of 500 %", refusal.Message, StringComparison.Ordinal);
         await NodeCluster.WaitAsync("the SPM warns", async () =>
-            (await leader.Client.StatusAsync()) is { Space.Level: "reserve" } status && status.Warnings.Any(warning => warning.Contains("kept for running guests", StringComparison.Ordinal)));
-        Assert.Equal(1, leader.Log.Split("kept for running guests: new volumes are refused").Length - 1);
+            (await leader.Client.StatusAsync()) is { Space.Level: "reserve" } status
+                && status.Warnings.Any(warning => warning.Contains("reserved for running guests", StringComparison.Ordinal)));
+        Assert.Equal(1, leader.Log.Split("reserved for running guests: new volumes are refused").Length - 1);
         Assert.Contains("spm_space_level 3", await leader.MetricsAsync(), StringComparison.Ordinal);
 
         await other.Client.AskAsync(new DeleteVolumeRequest($"{filler}"));

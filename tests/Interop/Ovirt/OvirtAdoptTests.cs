@@ -17,7 +17,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         using var domain = await templates.CopyAsync();
         var (untouched, backup, tags) = (domain.Lun.Fingerprint(), domain.Backup(), domain.GroupTags());
         var shown = (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path])).Succeeded().Output;
-        foreach (var words in new[] { "logical volume 'spm', 128 MiB", "SPM_IO_TIMEOUT=1", "SPM_WATCHDOG_TIMEOUT=0", "SPM_EPOCH=", "attached to data center 77777777", "Nothing was written" })
+        foreach (var words in new[] { "logical volume 'spm', 128 MiB", "SPM_IO_TIMEOUT=1", "SPM_WATCHDOG_TIMEOUT=0", "SPM_EPOCH=",
+            "attached to the oVirt data center 77777777", "Nothing was written" })
         {
             Assert.Contains(words, shown, StringComparison.Ordinal);
         }
@@ -38,7 +39,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         Assert.Contains("there is nothing to do", (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Succeeded().Output, StringComparison.Ordinal);
         Assert.Equal(adopted, domain.Lun.Fingerprint());
 
-        (await CliSpm.RunAsync("domain", "guard", "on", "--lun", domain.Path)).Refused("attached to data center 77777777", "spm host setup");
+        (await CliSpm.RunAsync("domain", "guard", "on", "--lun", domain.Path))
+            .Refused("attached to the oVirt data center 77777777", "spm host setup");
         (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path)).Refused("--yes");
         Assert.Equal(adopted, domain.Lun.Fingerprint());
         (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Succeeded();
@@ -234,7 +236,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
 
         using var single = await templates.CopyAsync();
         single.Lun.Lvm.MustRun("vgchange", "--autobackup", "n", "--vgmetadatacopies", "1", OvirtDomain.Uuid);
-        await RefusedAsync(single, "two used metadata copies", "pvchange --metadataignore n");
+        await RefusedAsync(single, "two active metadata copies", "pvchange --metadataignore n");
 
         using var lost = await templates.CopyAsync();
         (await CliSpm.RunAsync([.. Adopt, "--lun", lost.Path, "--yes"])).Succeeded();

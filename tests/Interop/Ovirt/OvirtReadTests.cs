@@ -82,7 +82,8 @@ public sealed class OvirtReadTests(OvirtTemplates templates) : IClassFixture<Ovi
         using var domain = await templates.CopyAsync();
         await domain.SanlockAsync("acquire_id", "-s", domain.Lockspace(3), "-e", "vdsm-host-3", "-o", "1");
         var before = domain.Lun.Fingerprint();
-        (await CliSpm.RunAsync("domain", "create", "--lun", domain.Path, "--wipe")).Refused("nothing is wiped", "host id 3 ('vdsm-host-3')");
+        (await CliSpm.RunAsync("domain", "create", "--lun", domain.Path, "--wipe"))
+            .Refused("nothing was wiped", "host id 3 ('vdsm-host-3')");
         var disk = (await CliSpm.RunAsync("volume", "info", OvirtVolume.Usual[2].Name, "--lun", domain.Path, "--json")).Succeeded().Json;
         Assert.Contains("vdsm-host-3", Assert.Single(disk.GetProperty("activeOn").EnumerateArray()).GetString(), StringComparison.Ordinal);
         Assert.Equal(before, domain.Lun.Fingerprint());
@@ -94,8 +95,8 @@ public sealed class OvirtReadTests(OvirtTemplates templates) : IClassFixture<Ovi
         using var domain = await templates.CopyAsync();
         domain.Lun.Lvm.MustRun("vgchange", "--autobackup", "n", "--deltag", "MDT_VERSION=5", "--addtag", "MDT_VERSION=3", "--deltag", domain.GroupTags().Single(tag => tag.StartsWith("MDT__SHA_CKSUM", StringComparison.Ordinal)), OvirtDomain.Uuid);
         var before = domain.Lun.Fingerprint();
-        (await CliSpm.RunAsync("volume", "list", "--lun", domain.Path)).Refused("not of version 5", "upgrade it with oVirt");
-        (await CliSpm.RunAsync("domain", "create", "--lun", domain.Path, "--wipe")).Refused("nothing is wiped", "oVirt");
+        (await CliSpm.RunAsync("volume", "list", "--lun", domain.Path)).Refused("not version 5", "upgrade it with oVirt");
+        (await CliSpm.RunAsync("domain", "create", "--lun", domain.Path, "--wipe")).Refused("nothing was wiped", "oVirt");
         Assert.Equal(before, domain.Lun.Fingerprint());
     }
 

@@ -104,7 +104,7 @@ internal sealed class CrashWorld
         var again = Ask(World.Leader!, ActAsync);
         World.RunUntil(_ => again.IsCompleted, Minute, "an answer to the same request");
         var told = again.Exception?.InnerException;
-        var isUndone = told is Refusal { Code: RefusalCode.Conflict } && told.Message.Contains("did not happen", StringComparison.Ordinal);
+        var isUndone = told is Refusal { Code: RefusalCode.Conflict } && told.Message.Contains("had no effect", StringComparison.Ordinal);
         if (told is not null && (happened || !isUndone))
         {
             World.Fail($"R24: {operation} {(happened ? "happened" : "did not happen")}, and asked again its caller is told: {told.Message}");

@@ -241,7 +241,7 @@ public sealed class MoveApiTests
         Assert.Contains("is not the address of a node", await RefusedAsync("nowhere"));
         Assert.Contains("source and target are the same domain", await RefusedAsync(pools.There.Url));
         Assert.Contains("what moves", await RefusedAsync(pools.Here.Url, ""));
-        Assert.Contains("none of that name is being moved", await RefusedAsync(pools.Here.Url, "nothing"));
+        Assert.Contains("no volume of that name is being moved", await RefusedAsync(pools.Here.Url, "nothing"));
         await pools.CheckStayedAsync();
     }
 

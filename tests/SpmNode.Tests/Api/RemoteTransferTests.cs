@@ -84,7 +84,7 @@ public sealed class RemoteTransferTests
         var changed = new ImageSource("disk", DiskFormat.Raw, new NoFile(hasChanged: true), Size);
         var remote = node.Remote(new MemoryDisk(Size) { Runs = [new(0, Size, false)] });
         var refusal = await Assert.ThrowsAsync<Refusal>(() => remote.ImportAsync(request, changed, new Told(_ => { }), CancellationToken.None));
-        Assert.Contains("was changed by another program", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("was modified by another program", refusal.Message, StringComparison.Ordinal);
         Assert.False(node.In.IsCompletedSuccessfully);
     }
 

@@ -21,10 +21,10 @@ public sealed class LostHeaderTests
         await chains.ActivateAsync("disk", readOnly: false);
 
         term.Lun.Poke(place, new byte[512]);
-        Assert.Contains($"{volume}: its header is gone", Assert.Single(await FaultsAsync()), StringComparison.Ordinal);
+        Assert.Contains($"{volume}: its qcow2 header has been overwritten", Assert.Single(await FaultsAsync()), StringComparison.Ordinal);
         // Also where it is active from before: that is how the guest came to it.
         var refusal = await Assert.ThrowsAsync<Refusal>(() => chains.ActivateAsync("disk", readOnly: false));
-        Assert.Contains("cannot be used: its header is gone", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot be used: its qcow2 header has been overwritten", refusal.Message, StringComparison.Ordinal);
         await chains.DeactivateAsync(volume, slot: null);
         await Assert.ThrowsAsync<Refusal>(() => chains.ActivateAsync("disk", readOnly: true));
         Assert.True((await host.Maps.ReadOwnAsync()).IsIdle);

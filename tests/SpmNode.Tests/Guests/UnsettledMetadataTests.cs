@@ -41,7 +41,7 @@ public sealed class UnsettledMetadataTests : IAsyncLifetime
         await PassUntilAsync(host, activating);
         var refusal = await Assert.ThrowsAsync<Refusal>(() => activating);
         Assert.Equal(RefusalCode.Unavailable, refusal.Code);
-        Assert.Contains("a commit has not ended", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("a commit has not completed", refusal.Message, StringComparison.Ordinal);
         Assert.True((await host.Maps.ReadOwnAsync()).IsIdle);
 
         lun.Poke(header, after);

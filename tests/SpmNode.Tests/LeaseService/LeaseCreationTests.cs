@@ -118,7 +118,7 @@ public class LeaseCreationTests
         var (domain, creation) = await OpenAsync(() => asked++ < 1);
         await Assert.ThrowsAsync<Refusal>(creation.RebuildAsync);
         Assert.Equal(XleasesError.Updating, (await LeaseIndexStore.ReadAsync(domain)).Error);
-        Assert.Contains("did not end", (await Assert.ThrowsAsync<Refusal>(new LeaseDirectory(domain).ListAsync)).Message);
+        Assert.Contains("did not complete", (await Assert.ThrowsAsync<Refusal>(new LeaseDirectory(domain).ListAsync)).Message);
     }
 
     [Fact]

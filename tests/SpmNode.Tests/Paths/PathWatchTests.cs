@@ -27,7 +27,7 @@ public class PathWatchTests
         Assert.Equal(["/dev/mapper/lun: 1 of 2 paths failed (sda)"], watch.Warnings.Select(warning => warning.Text));
         multipath.Failed = ["sda", "sdb"];
         await LookAsync();
-        Assert.Equal(["/dev/mapper/lun has no usable path: I/O waits"], watch.Warnings.Select(warning => warning.Text));
+        Assert.Equal(["/dev/mapper/lun has no usable path: I/O is queued"], watch.Warnings.Select(warning => warning.Text));
         multipath.Failed = [];
         await LookAsync();
         Assert.Equal(["/dev/mapper/lun: path sda is back, 2 of 2 usable", "/dev/mapper/lun: path sdb is back, 2 of 2 usable"], log.TakeLast(2));
@@ -41,7 +41,7 @@ public class PathWatchTests
         await LookAsync();
         Assert.Equal(80, Assert.Single(watch.Current).Describe().QueueSeconds);
         multipath.Failed = ["sda", "sdb"];
-        multipath.Limit = new QueueLimit.Unknown("multipathd says '12 sec'");
+        multipath.Limit = new QueueLimit.Unknown("multipathd reports '12 sec'");
         clock.Pass(TimeSpan.FromMinutes(2));
         await LookAsync();
         Assert.Equal(80, Assert.Single(watch.Current).Describe().QueueSeconds);
@@ -53,7 +53,7 @@ public class PathWatchTests
         multipath.Limit = new QueueLimit.Forever();
         await LookAsync();
         await LookAsync();
-        Assert.Contains("for ever", Assert.Single(log));
+        Assert.Contains("indefinitely", Assert.Single(log));
         Assert.Equal(log, watch.Warnings.Select(warning => warning.Text));
         Assert.Equal(1, multipath.Asked);
         multipath.Limit = new QueueLimit.For(TimeSpan.FromSeconds(80));

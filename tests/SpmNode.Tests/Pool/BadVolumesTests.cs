@@ -20,9 +20,11 @@ public sealed class BadVolumesTests
 
     static readonly Bad[] Kinds =
     [
-        new("a chain with a loop", async (term, below, above) => await TextAsync(term, below, slot => slot with { Parent = above }), "comes back to", "PUUID"),
+        new("a chain with a loop", async (term, below, above) => await TextAsync(term, below, slot => slot with { Parent = above }),
+            "loops back to", "PUUID"),
         new("a missing parent", async (term, _, above) => await TextAsync(term, above, slot => slot with { Parent = Nobody }), $"parent {Nobody} is not in this domain"),
-        new("two volumes in one slot", async (term, below, above) => await TagAsync(term, above, "MD_", $"MD_{term.Term.Volumes.Find(below)!.Tags.Slot}"), "is also named by", "decide"),
+        new("two volumes in one slot", async (term, below, above) => await TagAsync(term, above, "MD_",
+            $"MD_{term.Term.Volumes.Find(below)!.Tags.Slot}"), "is also claimed by", "decide"),
         new("a slot of another image", async (term, _, above) => await TextAsync(term, above, slot => slot with { Image = Nobody }), "written for another volume"),
         new("a slot of another domain", async (term, _, above) => await TextAsync(term, above, slot => slot with { Domain = Nobody }), "of domain", "another volume"),
         new("no slot", async (term, _, above) => await TagAsync(term, above, "MD_"), "lacks the tag(s) MD_"),

@@ -85,13 +85,14 @@ public sealed class GuardTests
         await attached.Term.Worker.SubmitAsync("attach", draft => draft.ReplaceVgTags(
             [.. attached.Domain.Description.ToTags()], [.. (attached.Domain.Description with { Pool = Guid.Parse("11111111-2222-3333-4444-555555555555") }).ToTags()]));
         await attached.EndAsync();
-        await RefusedAsync(await TestDomain.LeadAsync(attached.Lun.OpenAgain(), epoch: 3), "attached to data center 11111111-2222-3333-4444-555555555555");
+        await RefusedAsync(await TestDomain.LeadAsync(attached.Lun.OpenAgain(), epoch: 3),
+            "attached to the oVirt data center 11111111-2222-3333-4444-555555555555");
 
         var adopted = await TestDomain.LunAsync();
         await OfflineRelease.CommitAsync(adopted, await PoolDomain.OpenAsync(adopted), Ports(TimeProvider.System), TestDomain.Fence(10));
         var later = new Later(TimeSpan.FromHours(1));
         await OfflineAdoption.AsSpmAsync(adopted.OpenAgain(), Ports(later), new AdoptionOptions(1, 0), TestDomain.Fence(11));
-        await RefusedAsync(await TestDomain.LeadAsync(adopted.OpenAgain(), epoch: 12), "oVirt made it");
+        await RefusedAsync(await TestDomain.LeadAsync(adopted.OpenAgain(), epoch: 12), "oVirt created it");
 
         var shared = await TestDomain.LeadAsync(await TestDomain.LunAsync());
         var stranger = new HostHolder(7, OvirtSpm.Leases.OnDisk.RecordError.WrongChecksum, null);

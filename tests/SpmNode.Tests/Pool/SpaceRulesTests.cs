@@ -26,14 +26,15 @@ public sealed class SpaceRulesTests
         await GuestAsync(term, guests, free - 9 + 1);
         var refused = await Assert.ThrowsAsync<Refusal>(() => term.CreateAsync("raw", 2 * Extent));
         Assert.Equal(RefusalCode.NoSpace, refused.Code);
-        Assert.Contains("256 MiB are needed, and of 1.12 GiB free 1 GiB are kept for running guests", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("256 MiB are needed, and of the 1.12 GiB free, 1 GiB are reserved for running guests", refused.Message,
+            StringComparison.Ordinal);
         await term.CreateAsync();
         Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => term.CreateAsync())).Code);
 
         // A person gets half of the reserve, also through the host that has the volume active.
         await PersonAsync(term, persons, 1 + 4);
         refused = await Assert.ThrowsAsync<Refusal>(() => PersonAsync(term, persons, 1 + 5));
-        Assert.Contains("512 MiB are kept for running guests", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("512 MiB are reserved for running guests", refused.Message, StringComparison.Ordinal);
         Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(
             () => term.Extension.ExtendAsync(new ExtendVolumeRequest((1 + 5) * Extent, 1, 1, 2, ByPerson: true) { Volume = $"{persons}" }))).Code);
 
@@ -67,7 +68,7 @@ public sealed class SpaceRulesTests
         Assert.Equal(6 * Extent, (await transfer.Grow!(6 * Extent)).Sum(segment => segment.LengthBytes));
         var refused = await Assert.ThrowsAsync<Refusal>(() => transfer.Grow!(7 * Extent));
         Assert.Equal(RefusalCode.NoSpace, refused.Code);
-        Assert.Contains("1 GiB are kept for running guests", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("1 GiB are reserved for running guests", refused.Message, StringComparison.Ordinal);
         Assert.Equal((8, true), (term.Term.Volumes.Group.FreeExtents, begun < 6));
         await GuestAsync(term, guest, term.Term.Volumes.Group.Find($"{guest}")!.ExtentCount + 8);
         await cancel.CancelAsync();
@@ -160,7 +161,7 @@ public sealed class SpaceRulesTests
         await term.Removal.DeleteAsync($"{volume}");
         See();
         See();
-        Assert.Contains("enough again", log[^1], StringComparison.Ordinal);
+        Assert.Contains("free space has recovered", log[^1], StringComparison.Ordinal);
         Assert.Equal(3, log.Count);
         Assert.Null(Warning());
     }

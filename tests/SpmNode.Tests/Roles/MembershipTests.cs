@@ -260,7 +260,7 @@ public sealed class MembershipTests
         var copy = new Membership(await PoolDomain.OpenAsync(lun.OpenAgain()), identity, original.Timing, clock, new TestChoice());
 
         var refusal = await Assert.ThrowsAsync<Refusal>(() => JoinAsync(copy));
-        Assert.Contains("a copied machine needs an /etc/machine-id of its own", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("a cloned host needs its own /etc/machine-id", refusal.Message, StringComparison.Ordinal);
         Assert.True(original.IsValid);
         await crash.CancelAsync();
         await DriveAsync(renewing);

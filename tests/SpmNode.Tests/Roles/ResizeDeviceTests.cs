@@ -83,7 +83,7 @@ public sealed class ResizeDeviceTests
 
     [Theory]
     [InlineData(9 * Gib, "extents are missing")]
-    [InlineData(10 * Gib + (120L << 20), "grew by too little")]
+    [InlineData(10 * Gib + (120L << 20), "did not grow enough")]
     public async Task A_device_that_was_cut_or_grew_by_less_than_an_area_is_refused_and_not_touched(long size, string why)
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());

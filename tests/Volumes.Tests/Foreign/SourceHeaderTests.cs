@@ -26,9 +26,9 @@ public sealed class SourceHeaderTests
         Assert.Equal(new SourceCheck.Whole(4 * Sector), await ReadAsync(DiskFormat.Vpc, DynamicVhd(4, type: 3)));
         await RefusedAsync(DiskFormat.Vpc, DynamicVhd(4, type: 4), "differencing");
         await RefusedAsync(DiskFormat.Vpc, DynamicVhd(4, type: 9), "type 9");
-        await RefusedAsync(DiskFormat.Vpc, FixedVhd(4, type: 2)[Sector..], "cut off");
+        await RefusedAsync(DiskFormat.Vpc, FixedVhd(4, type: 2)[Sector..], "truncated");
         await RefusedAsync(DiskFormat.Vpc, FixedVhd(4, type: 2)[..^Sector], "footer");
-        await RefusedAsync(DiskFormat.Vpc, FixedVhd(4, type: 2)[..^1], "whole sectors");
+        await RefusedAsync(DiskFormat.Vpc, FixedVhd(4, type: 2)[..^1], "not a multiple of the VHD sector size");
         await RefusedAsync(DiskFormat.Vpc, [.. DynamicVhd(4, type: 3)[..^Sector], .. new byte[Sector]], "footer");
     }
 
@@ -37,7 +37,7 @@ public sealed class SourceHeaderTests
     {
         var disk = FixedVhd(4, type: 2);
         Footer(1 << 20, type: 3).CopyTo(disk.AsSpan());
-        await RefusedAsync(DiskFormat.Vpc, disk, "begins like another VHD");
+        await RefusedAsync(DiskFormat.Vpc, disk, "looks like another VHD");
     }
 
     [Fact]
@@ -67,9 +67,9 @@ public sealed class SourceHeaderTests
         var whole = Vmdk(kind);
         for (var length = 22 * Sector; length < whole.Length; length += 100)
         {
-            await RefusedAsync(DiskFormat.Vmdk, whole[..length], "it is cut off");
+            await RefusedAsync(DiskFormat.Vmdk, whole[..length], "it is truncated");
         }
-        await RefusedAsync(DiskFormat.Vmdk, whole[..^1], "it is cut off");
+        await RefusedAsync(DiskFormat.Vmdk, whole[..^1], "it is truncated");
     }
 
     /// As VMware makes streams: the place of the directory stands in the footer alone.
@@ -98,7 +98,7 @@ public sealed class SourceHeaderTests
     public async Task A_VMDK_whose_tables_cannot_be_is_refused_before_they_are_read()
     {
         var disk = Vmdk("monolithicSparse", sectors: 1L << 50);
-        await RefusedAsync(DiskFormat.Vmdk, disk, "directory of its tables");
+        await RefusedAsync(DiskFormat.Vmdk, disk, "its grain directory");
         disk = Vmdk("monolithicSparse");
         disk.AsSpan(20, 8).Clear();
         await RefusedAsync(DiskFormat.Vmdk, disk, "grains of 0 sectors");
@@ -117,7 +117,7 @@ public sealed class SourceHeaderTests
     {
         var whole = MemoryImage.Fixture("busy");
         Assert.IsType<SourceCheck.Whole>(await SourceHeader.ReadAsync(whole, DiskFormat.Qcow2));
-        await RefusedAsync(DiskFormat.Qcow2, whole.Bytes[..400_000], "cut off");
+        await RefusedAsync(DiskFormat.Qcow2, whole.Bytes[..400_000], "truncated");
     }
 
     /// The wrong word for a file is the usual mistake: what it looks like is said, what was declared stays the rule.
@@ -127,21 +127,22 @@ public sealed class SourceHeaderTests
         byte[] With(int at, params byte[] magic) => [.. new byte[at], .. magic, .. new byte[5000]];
         foreach (var (file, name, advice) in new[]
         {
-            (With(0, 0x51, 0x46, 0x49, 0xfb), "a qcow2", "--format qcow2"), (With(0, 0x1f, 0x8b, 8), "compressed by gzip", "gunzip"),
-            (With(0, 0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "compressed by xz", "unxz"), (With(0, [.. "vhdxfile"u8]), "a VHDX", "qemu-img convert -f vhdx -O qcow2"),
+            (With(0, 0x51, 0x46, 0x49, 0xfb), "a qcow2", "--format qcow2"), (With(0, 0x1f, 0x8b, 8), "compressed with gzip", "gunzip"),
+            (With(0, 0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "compressed with xz", "unxz"),
+                (With(0, [.. "vhdxfile"u8]), "a VHDX", "qemu-img convert -f vhdx -O qcow2"),
             (With(64, 0x7f, 0x10, 0xda, 0xbe), "a VDI", "qemu-img convert -f vdi"), (With(257, [.. "ustar"u8]), "an archive (tar or OVA)", "tar -xf"),
         })
         {
             var raw = Assert.IsType<SourceCheck.Whole>(await ReadAsync(DiskFormat.Raw, file));
             Assert.Equal(file.Length, raw.VirtualSizeBytes);
-            Assert.Contains($"{name}; taken as raw, as you said", raw.Doubt, StringComparison.Ordinal);
+            Assert.Contains($"{name}; treated as raw, as requested", raw.Doubt, StringComparison.Ordinal);
             Assert.Contains(advice, raw.Doubt, StringComparison.Ordinal);
             await RefusedAsync(DiskFormat.Vmdk, file, name);
             await RefusedAsync(DiskFormat.Vpc, file, advice);
         }
         // Declared as what it is: what is wrong with it is said.
         await RefusedAsync(DiskFormat.Qcow2, With(0, 0x51, 0x46, 0x49, 0xfb), "its version is 0");
-        await RefusedAsync(DiskFormat.Qcow2, new byte[1000], "does not begin with the magic");
+        await RefusedAsync(DiskFormat.Qcow2, new byte[1000], "does not begin with the qcow2 magic");
         for (var length = 1; length < 600; length++)
         {
             Assert.Null(Assert.IsType<SourceCheck.Whole>(await ReadAsync(DiskFormat.Raw, new byte[length])).Doubt);
@@ -160,7 +161,8 @@ public sealed class SourceHeaderTests
         foreach (var disk in new[] { gpt, mbr })
         {
             Assert.Null(Assert.IsType<SourceCheck.Whole>(await ReadAsync(DiskFormat.Raw, disk)).Doubt);
-            Assert.Contains("its partition table says 51200", Assert.IsType<SourceCheck.Whole>(await ReadAsync(DiskFormat.Raw, disk[..^1])).Doubt, StringComparison.Ordinal);
+            Assert.Contains("its partition table requires 51200",
+                Assert.IsType<SourceCheck.Whole>(await ReadAsync(DiskFormat.Raw, disk[..^1])).Doubt, StringComparison.Ordinal);
         }
         // The boot sector of a file system: code where a table would be.
         mbr[462] = 0x33;
@@ -173,11 +175,12 @@ public sealed class SourceHeaderTests
         await RefusedAsync(DiskFormat.Vmdk, Encoding.ASCII.GetBytes("# Disk DescriptorFile\nversion=1\n" + Descriptor("monolithicFlat", extents: "RW 8 FLAT \"/etc/shadow\" 0")), "other files");
         await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", sectors: 0), "other files");
         await RefusedAsync(DiskFormat.Vmdk, Vmdk("twoGbMaxExtentSparse"), "twoGbMaxExtentSparse");
-        await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", extents: "RW 8 SPARSE \"a\"\nRW 8 SPARSE \"b\""), "other files than this one");
-        await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", extents: "RW 8 FLAT \"/etc/shadow\" 0"), "other files than this one");
+        await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", extents: "RW 8 SPARSE \"a\"\nRW 8 SPARSE \"b\""),
+            "refers to another file");
+        await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", extents: "RW 8 FLAT \"/etc/shadow\" 0"), "refers to another file");
         await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", parent: "0badcafe"), "parent");
         await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", more: "parentFileNameHint=\"/etc/shadow\"\n"), "parent");
-        await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", descriptorSector: 9), "not inside it");
+        await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", descriptorSector: 9), "no embedded descriptor");
         await RefusedAsync(DiskFormat.Vmdk, Vmdk("monolithicSparse", version: 4), "version 4");
     }
 

@@ -257,7 +257,8 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
             {
                 return await ask(node, id);
             }
-            catch (Refusal refusal) when (refusal.Code == RefusalCode.Conflict && refusal.Message.Contains("did not happen", StringComparison.Ordinal))
+            catch (Refusal refusal) when (refusal.Code == RefusalCode.Conflict
+                && refusal.Message.Contains("had no effect", StringComparison.Ordinal))
             {
                 return null;
             }

@@ -201,7 +201,7 @@ public sealed class IncrementalExportTests
         Refusal? kept = null;
         files.BeforeRead = async () => kept = await Assert.ThrowsAsync<Refusal>(() => pool.AskAsync(new DeleteVolumeRequest(snapshot), stop: Stop));
         await Export(disk, snapshot);
-        Assert.Contains("being worked on", kept!.Message);
+        Assert.Contains("busy with another operation", kept!.Message);
         await pool.AskAsync(new DeleteVolumeRequest(snapshot), stop: Stop);
     }
 
