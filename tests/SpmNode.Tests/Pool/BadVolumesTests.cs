@@ -24,7 +24,7 @@ public sealed class BadVolumesTests
             "loops back to", "PUUID"),
         new("a missing parent", async (term, _, above) => await TextAsync(term, above, slot => slot with { Parent = Nobody }), $"parent {Nobody} is not in this domain"),
         new("two volumes in one slot", async (term, below, above) => await TagAsync(term, above, "MD_",
-            $"MD_{term.Term.Volumes.Find(below)!.Tags.Slot}"), "is also claimed by", "decide"),
+            $"MD_{term.Term.Volumes.Find(below)!.Tags.Slot}"), "is also claimed by", "determine"),
         new("a slot of another image", async (term, _, above) => await TextAsync(term, above, slot => slot with { Image = Nobody }), "written for another volume"),
         new("a slot of another domain", async (term, _, above) => await TextAsync(term, above, slot => slot with { Domain = Nobody }), "of domain", "another volume"),
         new("no slot", async (term, _, above) => await TagAsync(term, above, "MD_"), "lacks the tag(s) MD_"),
