@@ -180,7 +180,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     {
         var guests = GuestsWith(volume);
         var users = string.Join(", ", guests.Count > 0 ? guests.Select(guest => $"guest '{guest}'") : programs);
-        return $"volume {volume}{(alias is null ? "" : $" ('{alias}')")} is in use on this host by {users}. End that first. 'spm volume deactivate --force' takes the disk away from it, and what it has not written is lost.";
+        return $"volume {volume}{(alias is null ? "" : $" ('{alias}')")} is in use on this host by {users}. Stop that first. "
+            + "'spm volume deactivate --force' disconnects the disk from it, and any data it has not written yet is lost.";
     }
 
     /// <summary>Ends deactivations that the storage cut short.</summary>

@@ -20,14 +20,16 @@ public sealed class ExportMetrics
     /// <param name="meter">The node's own; its name is <c>ovirt-spm</c>.</param>
     public ExportMetrics(Meter meter)
     {
-        meter.CreateObservableCounter("spm_nbd_requests_total", () => Sums(requests, Kinds), null, "Requests of guests, by kind.");
-        meter.CreateObservableCounter("spm_nbd_bytes_total", () => Sums(bytes, Kinds.Except([RequestKind.Flush, RequestKind.Status])), "By", "Bytes guests read, wrote and zeroed, by kind.");
-        failures = meter.CreateCounter<long>("spm_nbd_errors_total", null, "Requests answered with an error, by error.");
-        heldWrites = meter.CreateCounter<long>("spm_nbd_held_writes_total", null, "Writes that waited past the end of their volume, by how that ended.");
+        meter.CreateObservableCounter("spm_nbd_requests_total", () => Sums(requests, Kinds), null, "Guest requests, by kind.");
+        meter.CreateObservableCounter("spm_nbd_bytes_total", () => Sums(bytes, Kinds.Except([RequestKind.Flush, RequestKind.Status])), "By",
+            "Bytes read, written and zeroed by guests, by kind.");
+        failures = meter.CreateCounter<long>("spm_nbd_errors_total", null, "Requests that failed, by error.");
+        heldWrites = meter.CreateCounter<long>("spm_nbd_held_writes_total", null, "Writes held past the end of their volume, by outcome.");
         holds = meter.CreateHistogram(
-            "spm_nbd_hold_seconds", "s", "Time a write waited past the end of its volume.", tags: null,
+            "spm_nbd_hold_seconds", "s", "Time a write was held past the end of its volume.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = HoldSeconds });
-        meter.CreateObservableGauge("spm_nbd_longest_hold_seconds", () => LongestHold.TotalSeconds, "s", "The longest wait of a write since the node started.");
+        meter.CreateObservableGauge("spm_nbd_longest_hold_seconds", () => LongestHold.TotalSeconds, "s",
+            "The longest time a write was held since the node started.");
 
         // Prometheus sees no increase in a series that begins with its first event.
         Begin(failures, "error", [.. Enum.GetValues<NbdError>().Where(error => error != NbdError.None).Select(error => error.ToString())]);

@@ -47,7 +47,8 @@ sealed partial class VolumeActivator
             {
                 // R8, R11: the entry stays for as long as a write may land.
                 throw Refusal.Unavailable(
-                    $"volume {volume}: {still.Writes} writes have not returned from the device. It stays marked active on the LUN; deactivate it again when the storage answers.");
+                    $"volume {volume}: {still.Writes} writes are still in flight on the device. It stays marked active on the LUN; "
+                        + "deactivate it again when the storage responds.");
             }
             await ForgetAsync(there);
             return null;
@@ -63,7 +64,8 @@ sealed partial class VolumeActivator
         if (!membership.HasSector)
         {
             // R7, R11: a guest's write of that life may be in the kernel. It would land on what is somebody else's by then.
-            throw Refusal.Unavailable("writes of an earlier run of this node have not returned. The volumes it left active stay active until then. Try again.");
+            throw Refusal.Unavailable("writes from an earlier run of this node are still in flight. "
+                + "The volumes it left active stay active until they complete. Try again.");
         }
         // Held: a creation on this node has its writes on their way.
         if (leftover is not { } slot)
@@ -72,7 +74,8 @@ sealed partial class VolumeActivator
         }
         if (waiting.Contains(slot))
         {
-            throw Refusal.Unavailable("this node serves the volume again once the SPM has settled an interrupted commit; try again then.");
+            throw Refusal.Unavailable(
+                "this node will serve the volume again once the SPM has resolved an interrupted commit; try again then.");
         }
         if (!maps.TryHold(slot))
         {
@@ -83,11 +86,13 @@ sealed partial class VolumeActivator
             if (domain.Devices.MissingOfSlot(slot) is { } absent)
             {
                 // R7: nothing proves that a former life's writes have returned from there.
-                throw Refusal.Unavailable($"the volume lies on {absent}, which this host does not see: it stays marked active on the LUN until this host sees that device again or reboots.");
+                throw Refusal.Unavailable($"the volume is stored on {absent}, which this host does not see: "
+                    + "it stays marked active on the LUN until this host sees that device again or reboots.");
             }
             if (maps.IsMapped(slot))
             {
-                return Refusal.Conflict("the volume is mapped and open on this host, although this node did not activate it. End the program that has it open ('dmsetup info' shows how many there are), then deactivate it again.");
+                return Refusal.Conflict("the volume is mapped and open on this host, although this node did not activate it. "
+                    + "Stop the program that has it open ('dmsetup info' shows the open count), then deactivate it again.");
             }
             if ((await maps.ReadOwnAsync()).Active().Any(entry => entry.Slot == slot))
             {

@@ -19,7 +19,8 @@ sealed partial class VolumeActivator
             var left = await VolumeLease.TakeAsync(domain, membership, volume, slot, clock);
             if (await left.ReleaseAsync() is { } why)
             {
-                throw Refusal.Unavailable($"this host still holds the lease of volume {volume.Name} from an earlier run and could not give it back: {why}. Try again.");
+                throw Refusal.Unavailable($"this host still holds the lease of volume {volume.Name} from an earlier run and could not "
+                    + $"release it: {why}. Try again.");
             }
         }
         return null;
@@ -30,7 +31,8 @@ sealed partial class VolumeActivator
     {
         if (there.Lease is { } lease && await lease.ReleaseAsync() is { } why)
         {
-            throw Refusal.Unavailable($"the lease of volume {there.Volume} was not given back: {why}. Deactivate it again when the storage answers.");
+            throw Refusal.Unavailable(
+                $"the lease of volume {there.Volume} was not released: {why}. Deactivate it again when the storage responds.");
         }
         // Forgotten only when the LUN says so, too: otherwise nobody could clear the entry when this write fails.
         await maps.SetAsync(there.Slot, ActivationMode.Inactive, membership.Generation);
@@ -57,7 +59,8 @@ sealed partial class VolumeActivator
         await lease.LapsedAsync();
         if (!there.Export.IsClosed)
         {
-            log.Fail($"volume {there.Volume} was active exclusively and is closed, because this host's id was not renewed and the lease of the volume ends with it");
+            log.Fail($"volume {there.Volume} was active exclusively and has been closed: this host's id was not renewed, "
+                + "and the volume lease expires with it");
         }
         // Also when a deactivation has begun: while it waits for a write, the lease may lapse, and R21 wants everything disarmed once that returned.
         var returned = there.Export.DeactivateAsync(DeactivationLimit);

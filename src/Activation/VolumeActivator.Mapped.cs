@@ -23,7 +23,8 @@ sealed partial class VolumeActivator
         if (exclusive && Mapped is { MapsNew: true, IsOptional: false })
         {
             // R12: nobody asks the deadline before a write that goes straight to the kernel.
-            throw Refusal.Invalid("a volume that is activated through device-mapper could take writes after its lease has ended, so it cannot be exclusive: start the node with --activation nbd.");
+            throw Refusal.Invalid("a volume activated through device-mapper could accept writes after its lease has expired, "
+                + "so it cannot be exclusive: start the node with --activation nbd.");
         }
     }
 
@@ -56,11 +57,13 @@ sealed partial class VolumeActivator
         }
         if (outcome is DeactivateOutcome.StillWriting)
         {
-            throw Refusal.Unavailable($"volume {there.Volume}: writes have not returned from the device. It stays marked active on the LUN; deactivate it again when the storage answers.");
+            throw Refusal.Unavailable($"volume {there.Volume}: writes are still in flight on the device. "
+                + "It stays marked active on the LUN; deactivate it again when the storage responds.");
         }
         if (outcome is not DeactivateOutcome.Returned)
         {
-            return Refusal.Conflict($"volume {there.Volume} is open on this host: end the guest or program that has {there.Served.SocketPath} open, then deactivate it again.");
+            return Refusal.Conflict($"volume {there.Volume} is open on this host: "
+                + $"stop the guest or program that has {there.Served.SocketPath} open, then deactivate it again.");
         }
         await ForgetAsync(there);
         return null;

@@ -62,7 +62,7 @@ sealed partial class VolumeActivator
         catch (Refusal later) when (later.Code == RefusalCode.Unavailable)
         {
             // Not waited for: the SPM that settles it may have to be this very node.
-            log.Warn($"the volumes that this node had active are not served yet: {later.Message}");
+            log.Warn($"the volumes that were active on this node are not being served yet: {later.Message}");
             return false;
         }
         var looked = Mapped is not { MapsNew: true } mapped || Sweep(mapped, view, [.. mine.Select(entry => entry.Slot)]);
@@ -84,7 +84,7 @@ sealed partial class VolumeActivator
             {
                 // R10: never twice, whatever led to it. A map that cannot be read does not count here: our entry says "for writing" only
                 // since all the others were read and this volume was found to be ours.
-                log.Fail($"volume {volume.Name} is not served again: another host has it active for writing");
+                log.Fail($"volume {volume.Name} was not reactivated: another host has it active for writing");
                 looked &= GiveUp(slot, view, volume);
                 continue;
             }
@@ -94,7 +94,7 @@ sealed partial class VolumeActivator
                 {
                     // Its lease ended with the life that held it, and may be somebody else's by now. What cannot be believed may have said so:
                     // a volume that is not served is asked for again, a second writer would not be noticed.
-                    log.Warn($"volume {volume.Name} was active exclusively and is not served again; activate it again");
+                    log.Warn($"volume {volume.Name} was active exclusively and was not reactivated; activate it again");
                     looked &= GiveUp(slot, view, volume);
                     continue;
                 }
@@ -111,7 +111,7 @@ sealed partial class VolumeActivator
                 }
                 // One that cannot be served must not take the others from their guests.
                 looked &= GiveUp(slot, view, volume);
-                log.Fail($"volume {volume.Name} is not served again: {broken.Message}");
+                log.Fail($"volume {volume.Name} was not reactivated: {broken.Message}");
             }
         }
         return looked;
@@ -128,7 +128,7 @@ sealed partial class VolumeActivator
         }
         catch (IOException failed)
         {
-            log.Warn($"the held writes of volume {volume.Name} could not be ended: {failed.Message}");
+            log.Warn($"the held writes of volume {volume.Name} could not be released: {failed.Message}");
             return false;
         }
     }

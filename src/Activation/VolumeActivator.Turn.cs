@@ -21,7 +21,7 @@ sealed partial class VolumeActivator
         {
             if (ended || Find(volume) is not { Export.IsClosed: false } there)
             {
-                throw Refusal.Conflict($"volume {volume} is not active on this host any more.");
+                throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
             }
             if (readOnly)
             {
@@ -75,7 +75,8 @@ sealed partial class VolumeActivator
         var users = (await maps.ReadAllAsync()).UsersOf(there.Slot);
         if (!membership.IsValid)
         {
-            throw Refusal.Unavailable("this node does not hold its host id now, so it begins to write no volume. See 'spm status'.");
+            throw Refusal.Unavailable(
+                "this node does not currently hold its host id, so it cannot make a volume writable. See 'spm status'.");
         }
         if (users.Where(user => user.Host != maps.HostId && (alone || user.Use != SlotUse.ReadOnly)).ToList() is [var other, ..])
         {

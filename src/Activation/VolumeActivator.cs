@@ -109,12 +109,13 @@ sealed partial class VolumeActivator(
         {
             if (ended)
             {
-                throw Refusal.Unavailable("this node is stopping, so it activates no volumes. Try again when it runs again.");
+                throw Refusal.Unavailable("this node is stopping and cannot activate volumes. Try again after it has restarted.");
             }
             if (!membership.IsValid)
             {
                 // R12: without a host id nothing new is activated; what is active goes on.
-                throw Refusal.Unavailable("this node does not hold its host id now, so it activates no volumes. See 'spm status'.");
+                throw Refusal.Unavailable(
+                    "this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
             }
             var before = await LunReader.ViewAsync(domain, reference);
             var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.Volumes);
@@ -170,7 +171,7 @@ sealed partial class VolumeActivator(
             {
                 var name = KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
                 throw Refusal.Conflict(other.Use == SlotUse.Unreadable
-                    ? $"the activation map of {name} cannot be read, so volume {volume.Name} counts as active there."
+                    ? $"the activation map of {name} cannot be read, so volume {volume.Name} is assumed to be active there."
                     : $"volume {volume.Name} is active for writing on {name}; deactivate it there first.");
             }
             var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);
@@ -188,7 +189,7 @@ sealed partial class VolumeActivator(
             if (!membership.IsValid)
             {
                 // R12: read again, since the storage may have kept us waiting past the deadline.
-                throw Refusal.Unavailable("this node lost its host id while it activated the volume. See 'spm status', and try again.");
+                throw Refusal.Unavailable("this node lost its host id while activating the volume. See 'spm status', and try again.");
             }
             var there = await ServeAsync(view, now, slot, readOnly, lease, onSocket: onSocket);
             if (lease is not null)
@@ -253,7 +254,8 @@ sealed partial class VolumeActivator(
     {
         foreach (var there in unmarked.Where(there => !there.Export.IsClosed))
         {
-            log.Fail($"volume {there.Volume} is not marked active here any more, because this host was confirmed dead; it is no longer served");
+            log.Fail(
+                $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead; it is no longer served");
         }
         // All exports before anything that waits: each of them may write into what is somebody else's until it is closed. The guests get
         // an error at once instead of waiting for a server that does not come back.
@@ -264,7 +266,7 @@ sealed partial class VolumeActivator(
         {
             if (returned is DeactivateOutcome.StillWriting still)
             {
-                log.Warn($"volume {there.Volume}: {still.Writes} writes have not returned from the device");
+                log.Warn($"volume {there.Volume}: {still.Writes} writes are still in flight on the device");
                 done = false;
                 continue;
             }
@@ -318,11 +320,13 @@ sealed partial class VolumeActivator(
         {
             if (isCutShort && !again)
             {
-                throw Refusal.Conflict($"volume {volume.Name} is not mapped, because an extend of it was cut short. Run 'spm volume extend {volume.Name} {table.AllocatedBytes}' first.");
+                throw Refusal.Conflict($"cannot map volume {volume.Name}: an extend operation on it was interrupted. "
+                    + $"Run 'spm volume extend {volume.Name} {table.AllocatedBytes}' first.");
             }
             if (lease is not null)
             {
-                throw Refusal.Conflict($"volume {volume.Name} is open on this host as a device-mapper device, which cannot be exclusive. End the program that has it open, then activate the volume again.");
+                throw Refusal.Conflict($"volume {volume.Name} is open on this host as a device-mapper device, which cannot be exclusive. "
+                    + "Stop the program that has it open, then activate the volume again.");
             }
             table = isCutShort ? new SegmentTable(table.Locate(0, size), table.Epoch, table.Seqno) : table;
             var map = await mapped.OpenAsync(

@@ -33,7 +33,7 @@ public sealed partial class VolumeExport
         else if (issued.Count > 0 || await FlushAsync(CancellationToken.None) != NbdError.None)
         {
             // R8: the entry for writing stays.
-            throw new IOException($"writes to volume {Name} have not returned from the device.");
+            throw new IOException($"writes to volume {Name} are still in flight on the device.");
         }
     }
 

@@ -33,12 +33,13 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     {
         if (sectorSize is not (512 or 4096) || options.MaximumBytes <= 0 || options.MaximumBytes % sectorSize != 0)
         {
-            throw new ArgumentException($"A disk of {options.MaximumBytes} bytes is not made of whole sectors of {sectorSize} bytes.", nameof(options));
+            throw new ArgumentException($"The disk size of {options.MaximumBytes} bytes is not a multiple of the sector size, "
+                + $"{sectorSize} bytes.", nameof(options));
         }
 
         if (table.Devices.Any(device => device.SectorSize != sectorSize))
         {
-            throw new ArgumentException($"{table.Devices[0].Name} has no sectors of {sectorSize} bytes.", nameof(table));
+            throw new ArgumentException($"{table.Devices[0].Name} does not have {sectorSize}-byte sectors.", nameof(table));
         }
 
         this.options = options;
@@ -99,7 +100,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
             if (next.Devices.Any(device => device.SectorSize != SectorSize))
             {
-                return Refuse(GrowRefusal.SectorSize, $"a device has no sectors of {SectorSize} bytes");
+                return Refuse(GrowRefusal.SectorSize, $"a device does not have {SectorSize}-byte sectors");
             }
 
             table = next;
@@ -289,7 +290,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 gone.ThrowIfCancellationRequested();
                 if (!live.Contains(piece))
                 {
-                    throw new InvalidOperationException($"Volume {Name}: bytes for {piece.DeviceOffsetBytes} of {piece.Device.Name} are outside the volume. Nothing was written there.");
+                    throw new InvalidOperationException($"Volume {Name}: data for offset {piece.DeviceOffsetBytes} of {piece.Device.Name} "
+                        + "is outside the volume. Nothing was written there.");
                 }
 
                 // Asked here, not when the request came: it may have waited for space, or for the step before, beyond the deadline.
@@ -340,7 +342,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     GrowOutcome.Refused Refuse(GrowRefusal reason, string why)
     {
-        var message = $"The new layout of volume {Name} is not loaded: {why}. The present one stays; get the current segments from the SPM.";
+        var message = $"The new layout of volume {Name} was not loaded: {why}. The current layout stays in effect; "
+            + "get the current segments from the SPM.";
         logger.LogWarning("{Message}", message);
         return new(reason, message);
     }

@@ -45,7 +45,7 @@ sealed class VolumeLease
         if (membership.Guard.Begin(fence, () => membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
         {
             await taken.ReleaseAsync();
-            throw Refusal.Unavailable($"volume {volume.Name} is not activated exclusively: {unguarded}");
+            throw Refusal.Unavailable($"cannot activate volume {volume.Name} exclusively: {unguarded}");
         }
         return taken;
     }
@@ -72,7 +72,7 @@ sealed class VolumeLease
             await Pause.ForAsync(membership.Timing.IoTimeout / 8, clock, CancellationToken.None);
         }
         // One way: a renewal that comes late after all must not let one half of the guest's writes through.
-        fence.Close("the deadline of the host id passed");
+        fence.Close("the host id lease expired");
     }
 
     /// <summary>Nothing is written under it any more; what was armed for it is disarmed when every write has returned.</summary>
@@ -99,13 +99,14 @@ sealed class VolumeLease
         {
             AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"{Held(live.OwnerId, live.Generation, live.Name)}; deactivate it there first."),
             AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
-                $"{Held(maybe.OwnerId, maybe.Generation, maybe.Name)}, which has not renewed its host id; try again in {maybe.Remaining.TotalSeconds:0} s, when a dead host is proven dead."),
+                $"{Held(maybe.OwnerId, maybe.Generation, maybe.Name)}, which has not renewed its host id; "
+                    + $"try again in {maybe.Remaining.TotalSeconds:0} s, when it can be confirmed dead."),
             AcquireOutcome.SharedByLiveHosts shared => Refusal.Conflict($"the lease of volume {volume.Name} is shared by host ids {string.Join(", ", shared.HostIds)}."),
-            AcquireOutcome.Refused refused => Refusal.Damaged($"the lease of volume {volume.Name} cannot be taken: {refused.Text}"),
+            AcquireOutcome.Refused refused => Refusal.Damaged($"the lease of volume {volume.Name} cannot be acquired: {refused.Text}"),
             AcquireOutcome.LostHostId lost => Refusal.Unavailable(lost.Text),
             AcquireOutcome.IoFailed failed => Refusal.Unavailable(failed.Text),
             AcquireOutcome.Unknown unknown => Refusal.Unavailable($"{unknown.Text}; try again"),
-            _ => Refusal.Unavailable($"other hosts want the lease of volume {volume.Name}, too; try again."),
+            _ => Refusal.Unavailable($"other hosts are competing for the lease of volume {volume.Name}; try again."),
         };
     }
 }

@@ -18,7 +18,7 @@ public sealed record EventsRequest(long? After = null, DateTimeOffset? Since = n
     {
         if (Limit is < 1 or > MostLimit)
         {
-            throw Refusal.Invalid($"a limit of {Limit} events is not possible: 1 to {MostLimit} can be asked for.");
+            throw Refusal.Invalid($"a limit of {Limit} events is out of range: use 1 to {MostLimit}.");
         }
         var most = Limit ?? UsualLimit;
         var wanted = events.Where(one => !(one.Number <= After) && !(one.Time < Since) && (Kind is null || one.Kind == Kind)).ToList();

@@ -30,7 +30,9 @@ sealed class RequestHandlers
             }
         }
         throw Otherwise is not null ? Otherwise(request)
-            : request is ILocalRequest ? Refusal.Unsupported("templates are fetched by domains on a host's own disk. Here a template is a volume: 'spm volume import' brings an image in, 'spm volume template' makes it one.")
+            : request is ILocalRequest
+                ? Refusal.Unsupported("only domains on local storage fetch templates. In this domain a template is a volume: "
+                    + "import an image with 'spm volume import', then convert it with 'spm volume template'.")
             : new InvalidOperationException($"{request.GetType().Name} has no handler here");
     }
 }

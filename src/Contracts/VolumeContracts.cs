@@ -133,7 +133,8 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     bool ITaskRequest.IsLong => IsMerge;
 
     string? ITaskRequest.WhyNotCancelled =>
-        $"a {((ITaskRequest)this).Kind} cannot be cancelled: a volume that is changed in part could not be read. It runs to its end, under the next SPM if need be.";
+        $"a {((ITaskRequest)this).Kind} cannot be cancelled: a partly changed volume would be unreadable. It runs to completion, "
+            + "under the next SPM if necessary.";
 
     ITaskRequest ITaskRequest.WithId(string id) => this with { Request = id };
 
@@ -183,7 +184,8 @@ public sealed record DeleteVolumeRequest(string Volume, string? Request = null, 
     bool ITaskRequest.IsLong => Wipe || Discard;
 
     string? ITaskRequest.WhyNotCancelled =>
-        "a deletion with --wipe or --discard cannot be cancelled: part of the data may be gone already. It runs to its end, under the next SPM if need be.";
+        "a deletion with --wipe or --discard cannot be cancelled: part of the data may already be gone. It runs to completion, "
+            + "under the next SPM if necessary.";
 
     ITaskRequest ITaskRequest.WithId(string id) => this with { Request = id };
 }

@@ -15,11 +15,14 @@ public sealed class MonitorInstruments
             {
                 HistogramBucketBoundaries = [0.001, 0.002, 0.003, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30],
             });
-        Extends = meter.CreateCounter<long>("spm_guest_extends", "{extend}", "Answered requests for a larger volume, by outcome");
+        Extends = meter.CreateCounter<long>("spm_guest_extends", "{extend}", "Completed volume extension requests, by outcome");
         ThresholdEvents = meter.CreateCounter<long>("spm_guest_threshold_events", "{event}", "BLOCK_WRITE_THRESHOLD events of watched disks");
-        Pauses = meter.CreateCounter<long>("spm_guest_pauses", "{pause}", "Guests stopped by QEMU, by reason: a disk had no space, or its storage failed");
-        Resumes = meter.CreateCounter<long>("spm_guest_resumes", "{resume}", "Guests continued, by reason: space arrived, or the storage is back");
-        Kills = meter.CreateCounter<long>("spm_guest_kills", "{kill}", "Guests killed because a storage error had paused them for too long");
+        Pauses = meter.CreateCounter<long>("spm_guest_pauses", "{pause}",
+            "Guests paused by QEMU, by reason: a disk ran out of space, or its storage failed");
+        Resumes = meter.CreateCounter<long>("spm_guest_resumes", "{resume}",
+            "Guests resumed, by reason: space was allocated, or the storage recovered");
+        Kills = meter.CreateCounter<long>("spm_guest_kills", "{kill}",
+            "Guests killed because they were paused on a storage error for too long");
         Sessions = meter.CreateCounter<long>("spm_qmp_sessions", "{session}", "QMP sessions opened");
         // Prometheus sees no increase in a series that begins with its first event, and the first pause is the one that matters.
         foreach (var either in (bool[])[true, false])

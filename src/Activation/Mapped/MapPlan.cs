@@ -23,7 +23,7 @@ internal abstract record MapPlan
         }
         if (present.Name != name)
         {
-            return new Refuse($"the kernel has it mapped under another name, '{present.Name}'");
+            return new Refuse($"it is already mapped under another name, '{present.Name}'");
         }
         if (!present.HasLive)
         {
@@ -34,11 +34,12 @@ internal abstract record MapPlan
         if (isOpen && !MapTable.IsPrefix(present.Live, wanted))
         {
             // R12: swapping the table below an opener would send its bytes elsewhere.
-            return new Refuse("it is open, and mapped to other extents than in the metadata: end the program that uses it, then remove the map with 'dmsetup remove'");
+            return new Refuse("it is open and mapped to extents that differ from the metadata: stop the program that uses it, "
+                + "then remove the map with 'dmsetup remove'");
         }
         if (isOpen && present.ReadOnly != readOnly)
         {
-            return new Refuse($"it is open {(present.ReadOnly ? "read-only" : "for writing")}: end the program that uses it first");
+            return new Refuse($"it is open {(present.ReadOnly ? "read-only" : "for writing")}: stop the program that uses it first");
         }
         return !present.IsSuspended && !present.HasInactive && present.ReadOnly == readOnly && MapTable.IsSame(present.Live, wanted) ? new Keep() : new Mend();
     }

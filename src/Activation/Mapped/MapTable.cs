@@ -16,7 +16,8 @@ internal static class MapTable
         foreach (var (device, offset, length) in table.Segments)
         {
             var number = device.Number
-                ?? throw Refusal.Conflict($"{device.Name} is a file: device-mapper maps block devices. Start the node with --activation nbd, or on a block device.");
+                ?? throw Refusal.Conflict($"{device.Name} is a file, and device-mapper can only map block devices. "
+                    + "Start the node with --activation nbd, or on a block device.");
             targets.Add(new MapTarget(start, length / SectorBytes, "linear", $"{number} {offset / SectorBytes}"));
             start += length / SectorBytes;
         }

@@ -183,7 +183,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         // What is live is asked of the kernel: lvchange and dmsetup may have been here.
         if (mapper.Find(identity.Uuid) is not { HasLive: true } present)
         {
-            return Refused(GrowRefusal.Deactivated, "the kernel does not map it any more");
+            return Refused(GrowRefusal.Deactivated, "it is no longer mapped in the kernel");
         }
         switch (MapPlan.For(present, identity.Name, wanted, readOnly))
         {
@@ -199,5 +199,6 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
     }
 
     GrowOutcome.Refused Refused(GrowRefusal reason, string why) =>
-        new(reason, $"The new layout of volume {identity.Volume} is not loaded: {why}. The present one stays; get the current segments from the SPM.");
+        new(reason, $"The new layout of volume {identity.Volume} was not loaded: {why}. The current layout stays in effect; "
+            + "get the current segments from the SPM.");
 }

@@ -53,14 +53,15 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             }
             var stack = isOpen
                 ? TailStack.Restore(mapper, identity, table.AllocatedBytes, maximumBytes, holds ? group.ExtentSizeBytes : null)
-                    ?? throw Refusal.Conflict($"volume {volume.Name} is not activated: device-mapper has maps above it that this node did not make. End the program that uses them, then remove them with 'dmsetup remove'.")
+                    ?? throw Refusal.Conflict($"cannot activate volume {volume.Name}: it is held by device-mapper maps that this node did "
+                        + "not create. Stop the program that uses them, then remove them with 'dmsetup remove'.")
                 : TailStack.Make(mapper, identity, table.AllocatedBytes, table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes, maximumBytes, group.ExtentSizeBytes, readOnly);
-            var guest = mapper.Find(TailLayers.GuestOf(identity).Uuid) ?? throw new IOException("another program removed it at once");
+            var guest = mapper.Find(TailLayers.GuestOf(identity).Uuid) ?? throw new IOException("another program removed it immediately");
             return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.MakeNode(guest), tail, clock);
         }
         catch (IOException failed)
         {
-            throw Refusal.Unavailable($"volume {volume.Name} is not mapped: {failed.Message}");
+            throw Refusal.Unavailable($"cannot map volume {volume.Name}: {failed.Message}");
         }
     });
 
@@ -72,7 +73,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         var plan = MapPlan.For(mapper.Find(identity.Uuid), identity.Name, wanted, readOnly);
         if (plan is MapPlan.Refuse refuse)
         {
-            throw Refusal.Conflict($"volume {identity.Volume} is not activated: {refuse.Why}.");
+            throw Refusal.Conflict($"cannot activate volume {identity.Volume}: {refuse.Why}.");
         }
         if (plan is MapPlan.Make)
         {
@@ -83,7 +84,8 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             mapper.Load(identity.Uuid, wanted, readOnly);
             mapper.Resume(identity.Uuid);
         }
-        var path = mapper.MakeNodes(mapper.Find(identity.Uuid) ?? throw new IOException("another program removed it at once"), identity.Group, identity.Volume);
+        var path = mapper.MakeNodes(mapper.Find(identity.Uuid) ?? throw new IOException("another program removed it immediately"),
+            identity.Group, identity.Volume);
         return new MappedVolume(mapper, identity, path, table, maximumBytes, readOnly, clock);
     }
 
@@ -144,18 +146,19 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             TailStack.FailAll(mapper, uuid);
             if (TailStack.TryRemove(mapper, new MapIdentity(uuid, map.Name, group.Name, volume?.Name ?? "")) && mapper.Remove(uuid))
             {
-                notes.Add($"map {map.Name} removed: the activation map on the LUN does not name its volume");
+                notes.Add($"map {map.Name} removed: the activation map on the LUN does not list its volume");
             }
             else if (volume is not null && tableOf(volume) is { } table && MapTable.IsPrefix(map.Live, MapTable.Of(table)))
             {
-                notes.Add($"volume {volume.Name} is mapped and open here, but not marked active on the LUN, so other hosts do not know that it is in use. End the program that uses it");
+                notes.Add($"volume {volume.Name} is mapped and open here, but not marked active on the LUN, "
+                    + "so other hosts do not know that it is in use. Stop the program that uses it");
             }
             else
             {
                 // R11: whoever has it open writes into extents that are not this volume's any more.
                 MappedVolume.CutOff(mapper, uuid);
                 TailStack.CutOff(mapper, uuid);
-                notes.Add($"map {map.Name} was open, but its extents do not belong to its volume any more: every request to it fails from now on");
+                notes.Add($"map {map.Name} was open, but its extents no longer belong to its volume: all I/O to it fails from now on");
             }
         }
         return notes;

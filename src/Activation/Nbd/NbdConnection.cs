@@ -100,7 +100,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
 
             if (!NbdRequest.TryParse(header, out var request))
             {
-                throw new InvalidDataException("A request does not begin with its magic number.");
+                throw new InvalidDataException("A request has an invalid magic number.");
             }
 
             if (request.Command == NbdCommand.Disconnect)

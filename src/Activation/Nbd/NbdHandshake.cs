@@ -32,7 +32,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         var clientFlags = BinaryPrimitives.ReadUInt32BigEndian(await TakeAsync(4, stop));
         if ((clientFlags & ~3u) != 0 || (clientFlags & (uint)NbdHandshakeFlags.FixedNewstyle) == 0)
         {
-            throw new InvalidDataException($"The client's handshake flags are {clientFlags:x}; fixed newstyle is needed.");
+            throw new InvalidDataException($"The client's handshake flags are {clientFlags:x}; fixed newstyle is required.");
         }
 
         session.NoZeroes = (clientFlags & (uint)NbdHandshakeFlags.NoZeroes) != 0;
@@ -41,7 +41,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
             var head = await TakeAsync(16, stop);
             if (BinaryPrimitives.ReadUInt64BigEndian(head) != NbdProtocol.OptionMagic)
             {
-                throw new InvalidDataException("An option does not begin with its magic number.");
+                throw new InvalidDataException("An option has an invalid magic number.");
             }
 
             var option = (NbdOption)BinaryPrimitives.ReadUInt32BigEndian(head.AsSpan(8));
@@ -99,7 +99,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         if (!IsOurs(Encoding.UTF8.GetString(name)))
         {
             // This option has no error reply.
-            throw new InvalidDataException("The client asked for an export that is not served here.");
+            throw new InvalidDataException("The client requested an export that is not served here.");
         }
 
         var reply = new byte[session.NoZeroes ? 10 : 134];

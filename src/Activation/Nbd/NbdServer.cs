@@ -74,14 +74,15 @@ public sealed class NbdServer : IAsyncDisposable
     {
         if (!OperatingSystem.IsLinux())
         {
-            throw new PlatformNotSupportedException("Volumes are served on Unix sockets of Linux only.");
+            throw new PlatformNotSupportedException("Volumes can only be served on Unix sockets on Linux.");
         }
 
         // Listens under another name first: the real one appears with its permissions set and somebody answering.
         var draft = path + ".new";
         if (Encoding.UTF8.GetByteCount(draft) > PathBytesMax)
         {
-            throw new IOException($"The socket path {path} is longer than the {PathBytesMax - 4} bytes a Unix socket may have. Use a shorter run directory.");
+            throw new IOException(
+                $"The socket path {path} is longer than the Unix socket limit of {PathBytesMax - 4} bytes. Use a shorter run directory.");
         }
 
         RefuseLiveServer(path);
@@ -176,7 +177,8 @@ public sealed class NbdServer : IAsyncDisposable
             return;
         }
 
-        throw new IOException($"Another server answers on {path}. Two servers of one volume would overwrite each other's data; stop the other one.");
+        throw new IOException(
+            $"Another server is listening on {path}. Two servers for one volume would overwrite each other's data; stop the other one.");
     }
 
     async Task AcceptAsync()
@@ -192,7 +194,7 @@ public sealed class NbdServer : IAsyncDisposable
             catch (Exception problem) when (problem is SocketException && !stop.IsCancellationRequested)
             {
                 // Out of descriptors, most likely: clients wait in the queue until some are free.
-                options.Logger.LogError(problem, "Accepting on {Path} failed: {Message}", SocketPath, problem.Message);
+                options.Logger.LogError(problem, "Accepting a connection on {Path} failed: {Message}", SocketPath, problem.Message);
                 await Task.Delay(TimeSpan.FromMilliseconds(100), options.Clock);
             }
             catch (Exception problem) when (problem is OperationCanceledException or ObjectDisposedException or SocketException)
@@ -238,7 +240,7 @@ public sealed class NbdServer : IAsyncDisposable
         {
             if (clients.Count >= options.ConnectionsMax)
             {
-                options.Logger.LogWarning("{Path} has {Count} clients, one more is refused.", SocketPath, clients.Count);
+                options.Logger.LogWarning("{Path} already has {Count} clients; a new connection was refused.", SocketPath, clients.Count);
                 socket.Dispose();
                 return;
             }

@@ -105,7 +105,7 @@ internal sealed class GuestDisks(
                 present.Add(Find(volume, node));
 
         foreach (var disk in disks.Where(disk => disk.Present && !present.Contains(disk)))
-            Detach(disk, $"node {disk.NodeName} is gone: the disk was removed or replaced");
+            Detach(disk, $"node {disk.NodeName} no longer exists: the disk was removed or replaced");
 
         foreach (var disk in disks.Where(disk => disk.Attached))
             Step(disk, new DiskInput.Polled(look.HighestBytes.GetValueOrDefault(disk.NodeName),
@@ -135,7 +135,7 @@ internal sealed class GuestDisks(
     public void ForgetSizes()
     {
         disks.RemoveAll(disk => !disk.Present);
-        DetachAll("its sizes are read anew");
+        DetachAll("its sizes are being refreshed");
     }
 
     public void DetachAll(string reason)
@@ -270,7 +270,7 @@ internal sealed class GuestDisks(
         }
         catch (OperationCanceledException)
         {
-            return new ExtendAnswer.Refused($"no answer within {options.AskTimeout.TotalSeconds:0.#} s; is there an SPM?");
+            return new ExtendAnswer.Refused($"no response within {options.AskTimeout.TotalSeconds:0.#} s; is there an SPM?");
         }
         catch (Exception error)
         {

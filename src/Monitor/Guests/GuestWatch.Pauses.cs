@@ -91,7 +91,7 @@ public sealed partial class GuestWatch
             PauseVerdict.Hold hold => new StorageVerdict.Broken(hold.Reason),
             // R12: a verdict of long ago (QEMU was slow, this process stood still) says nothing of now: the host id may be gone.
             PauseVerdict.Try when age <= 2 * options.ProbeTimeout && probed.TryGetValue(volume, out var verdict) => verdict,
-            _ => new StorageVerdict.Broken("its storage is checked again shortly"),
+            _ => new StorageVerdict.Broken("its storage will be checked again shortly"),
         };
 
     /// <summary>A port that throws or never answers has not found the storage whole.</summary>
@@ -105,7 +105,7 @@ public sealed partial class GuestWatch
         }
         catch (OperationCanceledException)
         {
-            return new StorageVerdict.Broken($"its storage does not answer within {options.ProbeTimeout.TotalSeconds:0.#} s");
+            return new StorageVerdict.Broken($"its storage did not respond within {options.ProbeTimeout.TotalSeconds:0.#} s");
         }
         catch (Exception error)
         {
@@ -130,7 +130,7 @@ public sealed partial class GuestWatch
                             pause = pause.Continued(sent);
                         FinishResume("");
                     };
-                }, current, trouble => FinishResume($"its disks are ready, but the guest was not continued: {trouble}"));
+                }, current, trouble => FinishResume($"its disks are ready, but the guest could not be resumed: {trouble}"));
                 break;
             case ResumeVerdict.Runs when sameRun:
                 disks.Resumed();
@@ -176,7 +176,7 @@ public sealed partial class GuestWatch
 
     private void Quit(QmpSession current, TimeSpan stood)
     {
-        killed = $"killed by its policy: a storage error had paused it for {stood.TotalSeconds:0} s";
+        killed = $"killed by its policy: it was paused on a storage error for {stood.TotalSeconds:0} s";
         instruments.Kills.Add(1);
         // R16: the requests that failed wait in the guest's device, not in the storage, so nothing has to drain.
         Begin(async () =>

@@ -145,7 +145,7 @@ public sealed partial class GuestWatch
             return;
         session = null;
         pause = pause.Interrupted();
-        disks.DetachAll($"the monitor is lost: {reason}");
+        disks.DetachAll($"the monitor connection was lost: {reason}");
     }
 
     private void Take(QmpSession from, QmpEvent happened)

@@ -24,7 +24,8 @@ public static class ResumeRule
     {
         // "running" can be the truth of a moment ago: QEMU sends BLOCK_IO_ERROR before it stops the processors.
         if (runStatus is not ("io-error" or "running"))
-            return new ResumeVerdict.Leave($"its disks are ready, but the guest is '{runStatus}' for another reason; it continues when that ends");
+            return new ResumeVerdict.Leave(
+                $"its disks are ready, but the guest is '{runStatus}' for another reason; it resumes when that state clears");
         foreach (var device in devices)
             if ((device.IoStatus switch { "failed" => AfterError(device, storage), "nospace" => AfterFull(device, hasSpace), _ => null }) is { } reason)
                 return new ResumeVerdict.Leave(reason);
@@ -34,15 +35,15 @@ public static class ResumeRule
 
     private static string? AfterError(DeviceStatus device, Func<string, StorageVerdict?> storage) => storage(device.NodeName) switch
     {
-        null => $"device {device.Name} stopped with an I/O error and is not served by this pool; repair its storage, then continue the guest",
+        null => $"device {device.Name} stopped with an I/O error and is not served by this pool; repair its storage, then resume the guest",
         StorageVerdict.Broken broken => $"device {device.Name} stopped with an I/O error: {broken.Reason}",
         _ => null,
     };
 
     private static string? AfterFull(DeviceStatus device, Func<string, bool?> hasSpace) => hasSpace(device.NodeName) switch
     {
-        null => $"device {device.Name} is out of space and not served by this pool; make room for it, then continue the guest",
-        false => $"device {device.Name} still waits for space",
+        null => $"device {device.Name} is out of space and not served by this pool; free up space for it, then resume the guest",
+        false => $"device {device.Name} is still waiting for space",
         true => null,
     };
 }

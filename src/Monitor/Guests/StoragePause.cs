@@ -70,18 +70,18 @@ public sealed record StoragePause(PausePolicy Policy)
         if (StoodAt is not { } stood)
             return new PauseVerdict.Nothing();
         if (Policy.Behavior is ResumeBehavior.LeavePaused)
-            return new PauseVerdict.Hold("it is left paused by its policy; repair its storage, then continue it");
+            return new PauseVerdict.Hold("its policy leaves it paused; repair its storage, then resume it");
         if (Policy.Behavior is ResumeBehavior.Kill)
         {
             if (now - stood >= Policy.KillAfter)
                 return new PauseVerdict.Kill(now - stood);
             if (RanAt is not { } ran || now - ran >= Policy.KillAfter)
-                return new PauseVerdict.Hold($"it may have been paused for {Policy.KillAfter.TotalSeconds:0} s and been started on another host; "
-                    + $"it is killed in {(stood + Policy.KillAfter - now).TotalSeconds:0} s");
+                return new PauseVerdict.Hold($"it may have been paused for {Policy.KillAfter.TotalSeconds:0} s and restarted on another "
+                    + $"host; it will be killed in {(stood + Policy.KillAfter - now).TotalSeconds:0} s");
         }
         return Tries > 0 && now - TriedAt < TryAgain.After(Tries)
-            ? new PauseVerdict.Hold($"it was continued {Tries} times and stopped again each time; the next try is within "
-                + $"{TryAgain.After(Tries).TotalSeconds:0} s")
+            ? new PauseVerdict.Hold($"it was resumed {Tries} times and paused again each time; "
+                + $"the next attempt is within {TryAgain.After(Tries).TotalSeconds:0} s")
             : new PauseVerdict.Try();
     }
 }

@@ -36,7 +36,7 @@ public sealed class GuestAgent(IQmpTransport transport, TimeProvider clock)
         }
         catch (OperationCanceledException)
         {
-            throw new IOException($"the guest agent did not answer within {Patience.TotalSeconds:0} s");
+            throw new IOException($"the guest agent did not respond within {Patience.TotalSeconds:0} s");
         }
     }
 }

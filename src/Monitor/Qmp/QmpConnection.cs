@@ -24,7 +24,7 @@ public sealed class QmpConnection(IQmpTransport transport, QmpLimits limits, Bac
                     yield return session;
                 // A QEMU that greets and hangs up at once must not be called in a tight loop.
                 failures = clock.GetElapsedTime(opened) < backOff.Longest ? failures + 1 : 1;
-                Report("the session ended; connecting again");
+                Report("the session was closed; reconnecting");
             }
             else
             {

@@ -82,7 +82,7 @@ public sealed class QmpSession : IAsyncDisposable
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
             throw new QmpSessionException(Ended?.Message
-                ?? $"QEMU did not answer '{command}' within {limits.CommandTimeout.TotalSeconds:0.#} s; its main loop is blocked");
+                ?? $"QEMU did not respond to '{command}' within {limits.CommandTimeout.TotalSeconds:0.#} s; its main loop is blocked");
         }
         finally
         {
@@ -149,12 +149,12 @@ public sealed class QmpSession : IAsyncDisposable
         // Half a command may be out, and whatever came after it would be read as its second half.
         catch (OperationCanceledException error) when (Ended is null && error.CancellationToken == stop)
         {
-            End("QEMU did not take a command in time; its main loop is blocked", error);
+            End("QEMU did not accept a command in time; its main loop is blocked", error);
             throw;
         }
         catch (Exception error) when (error is IOException or ObjectDisposedException)
         {
-            End($"the connection to QEMU broke: {error.Message}", error);
+            End($"the connection to QEMU was lost: {error.Message}", error);
             throw Ended!;
         }
         finally
@@ -196,7 +196,7 @@ public sealed class QmpSession : IAsyncDisposable
         }
         catch (IOException error) when (error is not QmpSessionException)
         {
-            throw new QmpSessionException($"the connection to QEMU broke before its greeting: {error.Message}", error);
+            throw new QmpSessionException($"the connection to QEMU was lost before its greeting: {error.Message}", error);
         }
     }
 
@@ -211,7 +211,7 @@ public sealed class QmpSession : IAsyncDisposable
         }
         catch (Exception error) when (error is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            End(error is QmpSessionException ? error.Message : $"the connection to QEMU broke: {error.Message}", error);
+            End(error is QmpSessionException ? error.Message : $"the connection to QEMU was lost: {error.Message}", error);
         }
     }
 

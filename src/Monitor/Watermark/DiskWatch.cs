@@ -69,10 +69,10 @@ public sealed record DiskWatch
     public string Detail => Phase switch
     {
         DiskPhase.Refused or DiskPhase.Unarmed or DiskPhase.Lost => Trouble,
-        DiskPhase.Implausible => $"a write ends at byte {HighestBytes} although the volume has {AllocatedBytes} bytes and its "
-            + "next size is far below that; it was not extended. The image may be corrupt: check it with 'qemu-img check'",
+        DiskPhase.Implausible => $"a write ends at byte {HighestBytes}, far beyond the volume's {AllocatedBytes} bytes and its next size; "
+            + "the volume was not extended. The image may be corrupt: check it with 'qemu-img check'",
         DiskPhase.Full when !HasSpace => $"the guest is paused and the volume is at its maximum of {MaximumBytes} bytes; "
-            + "only a larger maximum helps, free space inside the guest does not",
+            + "raise the maximum, because freeing space inside the guest does not help",
         _ => "",
     };
 
@@ -116,7 +116,7 @@ public sealed record DiskWatch
         DiskInput.Resumed when Paused => (this with { Paused = false, ResumeAsked = false }).Judge(),
         DiskInput.Extended answer when IsOpen(answer.Request) => answer.AllocatedBytes > AllocatedAtAskBytes
             ? (this with { Request = Ask.None }).Grow(answer.AllocatedBytes).Judge()
-            : Refuse($"the SPM answered with {answer.AllocatedBytes} bytes, but the volume already had {AllocatedAtAskBytes}"),
+            : Refuse($"the SPM reported {answer.AllocatedBytes} bytes, but the volume already had {AllocatedAtAskBytes}"),
         DiskInput.Refused refused when IsOpen(refused.Request) => Refuse(refused.Reason),
         DiskInput.RetryDue due when due.Request == LastRequest && Request is Ask.Waiting =>
             (this with { Request = Ask.None, Trouble = "" }).Judge(),

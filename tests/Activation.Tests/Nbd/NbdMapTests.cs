@@ -37,9 +37,9 @@ public sealed class NbdMapTests : IDisposable
 
     /// What a chunk says of itself is a stranger's word.
     [Theory]
-    [InlineData(1, "0000000000000000 0102030405", "nobody asked for")]
-    [InlineData(1, "0000000000000063 01", "nobody asked for")]
-    [InlineData(2, "0000000000000064 7FFFFFFF", "nobody asked for")]
+    [InlineData(1, "0000000000000000 0102030405", "were not requested")]
+    [InlineData(1, "0000000000000063 01", "were not requested")]
+    [InlineData(2, "0000000000000064 7FFFFFFF", "were not requested")]
     [InlineData(2, "0000000000000064", "malformed")]
     [InlineData(5, "00000001 00000001", "malformed")]
     [InlineData(9, "", "malformed")]

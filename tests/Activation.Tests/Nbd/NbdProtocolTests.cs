@@ -418,7 +418,7 @@ public abstract class NbdProtocolTests : IAsyncDisposable
         Serve();
         Assert.Equal("600", Tool.Run("stat", "-c", "%a", SocketPath).Trim());
         var refused = Assert.Throws<IOException>(() => Serve());
-        Assert.Contains("Another server answers", refused.Message);
+        Assert.Contains("Another server is listening", refused.Message);
         using var client = new NbdClient(SocketPath);
         await client.EnterAsync();
     }

@@ -118,7 +118,7 @@ public sealed class GuestPauseTests : IDisposable
         disk.Fails = false;
         // Two looks of the watch since the storage is back.
         run.Watch.LookNow();
-        await run.UntilAsync(state => state.Detail.Contains("left paused by its policy"), "left paused");
+        await run.UntilAsync(state => state.Detail.Contains("its policy leaves it paused"), "left paused");
         run.Watch.LookNow();
         await run.UntilAsync(state => state is { StandsOnError: true, RunStatus: "io-error" }, "still standing");
         Assert.Equal("io-error", (await qemu.ExecuteAsync("query-status")).GetProperty("status").GetString());

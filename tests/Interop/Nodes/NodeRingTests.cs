@@ -35,7 +35,7 @@ public sealed class NodeRingTests
         // Sent behind the write, so that has reached the kernel. The ring goes on beside it.
         Assert.Equal(0u, await disk.ReadAsync(0, new byte[512], default));
         var kept = await cluster.SpmAsync("volume", "deactivate", $"{volume}", "--force", "--url", node.Url);
-        Assert.Contains("1 writes have not returned", kept.Errors);
+        Assert.Contains("1 writes are still in flight", kept.Errors);
         await Assert.ThrowsAnyAsync<IOException>(() => writing);
 
         await node.KillAsync().WaitAsync(Hang.Limit);

@@ -35,9 +35,10 @@ public sealed class NodeStorageErrorTests
 
         await NodeCluster.WaitAsync("the node tells that it stands", async () =>
             (await node.Client.GuestsAsync()) is [{ State: "io-error", StorageError: true, ResumeBehavior: "leave_paused", Why: { } why, Disks: [{ State: "failed" }] }]
-            && why.Contains("left paused by its policy", StringComparison.Ordinal));
+            && why.Contains("its policy leaves it paused", StringComparison.Ordinal));
         Assert.Contains((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("guest 'g1' stands on a storage error: device", StringComparison.Ordinal));
-        Assert.Contains("left paused by its policy", (await cluster.SpmAsync("guest", "list", "--url", node.Url)).Output, StringComparison.Ordinal);
+        Assert.Contains("its policy leaves it paused", (await cluster.SpmAsync("guest", "list", "--url", node.Url)).Output,
+            StringComparison.Ordinal);
         var metrics = await node.MetricsAsync();
         Assert.Contains("spm_guests_on_storage_error 1", metrics, StringComparison.Ordinal);
         Assert.Contains("spm_guest_pauses_total{reason=\"storage\"} 1", metrics, StringComparison.Ordinal);

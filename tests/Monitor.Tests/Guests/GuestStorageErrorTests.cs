@@ -71,7 +71,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         storage.Verdict = null;
         guest.IoError(disk, nospace: false);
         Pass(5);
-        Assert.Contains("does not answer within 5 s", watch.State.Detail);
+        Assert.Contains("did not respond within 5 s", watch.State.Detail);
         storage.Verdict = new StorageVerdict.Whole();
         Pass(2);
         Assert.Equal(["cont"], guest.Acts);
@@ -104,7 +104,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         Pass(600);
         Assert.Empty(guest.Acts);
         Assert.Empty(storage.Asked);
-        Assert.Contains("left paused by its policy", watch.State.Detail);
+        Assert.Contains("its policy leaves it paused", watch.State.Detail);
         watch.Use(PausePolicy.Default);
         Assert.Equal(["cont"], guest.Acts);
     }

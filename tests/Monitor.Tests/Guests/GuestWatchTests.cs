@@ -323,7 +323,7 @@ public sealed class GuestWatchTests : IDisposable
         spm.Hold = true;
         guest.Write(disks[0], 165);
         clock.Advance(TimeSpan.FromSeconds(30));
-        Assert.Contains("no answer within 30 s", watch.State.Disks[0].Detail);
+        Assert.Contains("no response within 30 s", watch.State.Disks[0].Detail);
         spm.Hold = false;
         clock.Advance(TimeSpan.FromMilliseconds(100));
         Assert.Equal((300L, DiskPhase.Quiet), (watch.State.Disks[0].AllocatedBytes, watch.State.Disks[0].Phase));

@@ -23,7 +23,7 @@ public class ResumeRuleTests
 
     [Fact]
     public void Waits_for_the_other_disk() =>
-        Assert.Contains("vdb still waits", Left("io-error", [Ours, Other], node => node == "ours"));
+        Assert.Contains("vdb is still waiting", Left("io-error", [Ours, Other], node => node == "ours"));
 
     [Fact]
     public void Leaves_a_disk_that_is_not_ours_to_others() =>
@@ -45,7 +45,7 @@ public class ResumeRuleTests
     [Theory]
     [InlineData(true, true, null)]
     [InlineData(true, false, "the path is gone")]
-    [InlineData(false, true, "still waits for space")]
+    [InlineData(false, true, "is still waiting for space")]
     public void A_mixed_pause_ends_when_both_causes_have(bool space, bool storage, string? reason)
     {
         var verdict = ResumeRule.Judge("io-error", [Ours, Sick], node => node == "ours" ? space : null, _ => storage ? new StorageVerdict.Whole() : Broken);

@@ -120,7 +120,8 @@ public class QmpSessionTests
         var slow = session.ExecuteAsync("slow", null, default);
         var id = server.LastId;
         clock.Advance(TimeSpan.FromSeconds(31));
-        Assert.Contains("did not answer 'slow' within 30 s", (await Assert.ThrowsAsync<QmpSessionException>(() => slow.AsTask())).Message);
+        Assert.Contains("did not respond to 'slow' within 30 s",
+            (await Assert.ThrowsAsync<QmpSessionException>(() => slow.AsTask())).Message);
         server.Send($$"""{"return": {}, "id": {{id}}}""");
         await session.ExecuteAsync("next", null, default);
     }

@@ -86,7 +86,7 @@ public sealed class ExclusiveVolumeTests
         });
         Assert.True(exclusive.Export.IsClosed);
         Assert.Equal(NbdError.None, await WriteAsync(plain));
-        Assert.Contains(host.Log, line => line.Contains("was active exclusively and is closed", StringComparison.Ordinal));
+        Assert.Contains(host.Log, line => line.Contains("was active exclusively and has been closed", StringComparison.Ordinal));
     }
 
     /// It waited for space until the lease was gone.

@@ -162,7 +162,7 @@ internal sealed class TailedVolume : IMappedVolume
         }
         catch (Exception failed) when (failed is IOException or TimeoutException)
         {
-            _options.Log.Warn($"volume {_volume.Identity.Volume}: the device behind its end could not be set back: {failed.Message}");
+            _options.Log.Warn($"volume {_volume.Identity.Volume}: the tail device past its end could not be reset: {failed.Message}");
         }
     }
 
@@ -207,7 +207,8 @@ internal sealed class TailedVolume : IMappedVolume
             _heldAgain = now;
             if (_stack.HoldAgain())
             {
-                _options.Log.Warn($"volume {_volume.Identity.Volume}: another program released the held writes; writes behind the end are held again");
+                _options.Log.Warn($"volume {_volume.Identity.Volume}: another program released the held writes; "
+                    + "writes past the end are being held again");
             }
         }
         _waiting = _stack.Waiting;
@@ -232,12 +233,15 @@ internal sealed class TailedVolume : IMappedVolume
                 Reshape();
                 break;
             case TailStep.Drop:
-                _options.Log.Fail($"volume {_volume.Identity.Volume}: {(_poolFull ? "the pool is full" : $"no space came within {look.WaitedFor.TotalSeconds:0.#} s")}; the guest's writes behind the end fail");
+                _options.Log.Fail($"volume {_volume.Identity.Volume}: "
+                    + $"{(_poolFull ? "the pool is full" : $"no space was allocated within {look.WaitedFor.TotalSeconds:0.#} s")}; "
+                    + "guest writes past the end fail");
                 _stack.Drop();
                 Ended(_poolFull ? "full" : "limit");
                 break;
             case TailStep.FailReads:
-                _options.Log.Warn($"volume {_volume.Identity.Volume}: the guest reads behind the end, where nothing was written; the read fails");
+                _options.Log.Warn(
+                    $"volume {_volume.Identity.Volume}: the guest read past the end, where nothing has been written; the read fails");
                 _stack.Fail();
                 break;
         }
@@ -281,7 +285,7 @@ internal sealed class TailedVolume : IMappedVolume
     {
         if (_said != failed.Message)
         {
-            _options.Log.Warn($"volume {_volume.Identity.Volume}, behind its end: {_said = failed.Message}");
+            _options.Log.Warn($"volume {_volume.Identity.Volume}, tail device: {_said = failed.Message}");
         }
     }
 

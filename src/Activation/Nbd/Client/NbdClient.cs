@@ -194,7 +194,8 @@ sealed class NbdClient : IAsyncDisposable
                 var (magic, cookie) = (BinaryPrimitives.ReadUInt32BigEndian(header), BinaryPrimitives.ReadUInt64BigEndian(header.AsSpan(8)));
                 if (magic is not (ReplyMagic or NbdPending.Magic) || !open.TryGetValue(cookie, out var request))
                 {
-                    throw new IOException($"the NBD server's reply {Convert.ToHexString(header, 0, ReplyBytes)} does not belong to any request");
+                    throw new IOException(
+                        $"the NBD server's reply {Convert.ToHexString(header, 0, ReplyBytes)} does not match any request");
                 }
                 if (magic == ReplyMagic)
                 {
@@ -212,7 +213,8 @@ sealed class NbdClient : IAsyncDisposable
         }
         catch (Exception failed) when (failed is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            var end = new IOException($"the NBD connection ended: {(failed is EndOfStreamException ? "the server closed it" : failed.Message)}", failed);
+            var end = new IOException(
+                $"the NBD connection was lost: {(failed is EndOfStreamException ? "the server closed it" : failed.Message)}", failed);
             Volatile.Write(ref ended, end);
             // After `ended` is set nobody adds another request without seeing it.
             foreach (var waiting in open.Values)

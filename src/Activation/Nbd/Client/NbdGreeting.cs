@@ -55,16 +55,16 @@ static class NbdGreeting
         var (last, why) = replies[^1];
         if (last != Acknowledge)
         {
-            throw new IOException($"the NBD server refuses export '{export}': error {last & ~ErrorBit} {Encoding.UTF8.GetString(why)}");
+            throw new IOException($"the NBD server refused export '{export}': error {last & ~ErrorBit} {Encoding.UTF8.GetString(why)}");
         }
-        var size = InfoOf(replies, Export) ?? throw new IOException($"the NBD server opened '{export}' without its size");
+        var size = InfoOf(replies, Export) ?? throw new IOException($"the NBD server opened '{export}' without reporting its size");
         var block = InfoOf(replies, BlockSize) is { } told ? BinaryPrimitives.ReadUInt32BigEndian(told.AsSpan(2)) : 1;
         var largest = InfoOf(replies, BlockSize) is { Length: >= 14 } limits
             ? Math.Min(BinaryPrimitives.ReadUInt32BigEndian(limits.AsSpan(10)), UsualLargest) : UsualLargest;
         return block is > 0 and <= LargestBlock
             ? new NbdTerms(
                 BinaryPrimitives.ReadInt64BigEndian(size.AsSpan(2)), hasMap, (int)block, (int)Math.Max(block, largest / block * block))
-            : throw new IOException($"the NBD server wants requests of {block} bytes at least");
+            : throw new IOException($"the NBD server requires requests of at least {block} bytes");
     }
 
     static byte[]? InfoOf(List<(uint Type, byte[] Data)> replies, ushort kind) =>
@@ -85,7 +85,7 @@ static class NbdGreeting
         {
             var reply = await ReadReplyAsync(stream, stop);
             replies.Add(reply.Type is Acknowledge or Info or MetaContext or >= ErrorBit && replies.Count < MostReplies
-                ? reply : throw new IOException($"the NBD server answered with the unknown reply type {reply.Type}"));
+                ? reply : throw new IOException($"the NBD server sent unknown reply type {reply.Type}"));
         }
         return replies;
     }
@@ -104,7 +104,7 @@ static class NbdGreeting
         var length = BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(16));
         if (BinaryPrimitives.ReadUInt64BigEndian(header) != ReplyMagic || length > LongestReply)
         {
-            throw new IOException("the NBD server's answer to an option is malformed");
+            throw new IOException("the NBD server sent a malformed option reply");
         }
         var data = new byte[length];
         await stream.ReadExactlyAsync(data, stop);

@@ -91,11 +91,12 @@ sealed class NbdPending(long offset, Memory<byte> target)
     {
         if (at < offset || length > target.Length || at - offset > target.Length - length)
         {
-            throw new IOException($"the NBD server sent {length} bytes at {at}, which nobody asked for");
+            throw new IOException($"the NBD server sent {length} bytes at {at} that were not requested");
         }
         came += (int)length;
         return target.Slice((int)(at - offset), (int)length);
     }
 
-    static IOException Malformed(ushort type, uint length) => new($"the NBD server sent a chunk of type {type} with {length} bytes, which is malformed");
+    static IOException Malformed(ushort type, uint length) => new(
+        $"the NBD server sent a malformed chunk of type {type} with {length} bytes");
 }

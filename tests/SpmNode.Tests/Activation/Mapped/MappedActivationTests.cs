@@ -325,7 +325,8 @@ public class MappedActivationTests
         term.Zeroing = () => throw new IOException("no path");
         Assert.True(await TestDomain.DiesAsync(() => term.Extension.ExtendAsync(new ExtendVolumeRequest(2 * Extent, null, null, null) { Volume = raw })));
         var (mapping, choosing) = (await TestHost.JoinAsync(lun, 2, kernel), await TestHost.JoinAsync(lun, 3, kernel, auto: true));
-        Assert.Contains("was cut short", (await Assert.ThrowsAsync<Refusal>(() => mapping.Activator.ActivateAsync(raw, readOnly: false))).Message);
+        Assert.Contains("was interrupted",
+            (await Assert.ThrowsAsync<Refusal>(() => mapping.Activator.ActivateAsync(raw, readOnly: false))).Message);
         Assert.Equal(Extent, (await choosing.Activator.ActivateAsync(raw, readOnly: false)).Export.SizeBytes);
         Assert.Equal(0, kernel.Count);
     }

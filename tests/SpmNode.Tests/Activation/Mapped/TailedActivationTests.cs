@@ -80,7 +80,7 @@ public class TailedActivationTests
         await PassUntilAsync(host, () => kernel.Count == 2);
         Assert.Equal("ENOSPC", Write(3 * Sectors).Result);
         // R31
-        Assert.Contains(host.Log, line => line.Contains("no space came within 2", StringComparison.Ordinal));
+        Assert.Contains(host.Log, line => line.Contains("no space was allocated within 2", StringComparison.Ordinal));
 
         await GrowAsync(host, active, 5 * Extent);
         Assert.StartsWith("8:0 ", Write(3 * Sectors).Result, StringComparison.Ordinal);
@@ -214,9 +214,9 @@ public class TailedActivationTests
         var write = Write(Sectors + 5);
         kernel.Resume(kernel.List().Single(TailLayers.IsHold));
         Assert.Equal("EIO", write.Result);
-        await PassUntilAsync(host, () => host.Log.Any(line => line.Contains("are held again", StringComparison.Ordinal)));
+        await PassUntilAsync(host, () => host.Log.Any(line => line.Contains("are being held again", StringComparison.Ordinal)));
         Assert.Null(Write(Sectors + 5).Result);
-        Assert.Equal(1, host.Log.Count(line => line.Contains("are held again", StringComparison.Ordinal)));
+        Assert.Equal(1, host.Log.Count(line => line.Contains("are being held again", StringComparison.Ordinal)));
         await active.Served.DisposeAsync();
     }
 
