@@ -27,7 +27,7 @@ sealed class AdoptedFile : IAsyncDisposable
     {
         if (request is not { Parent: null, Source: null, Preallocate: false })
         {
-            throw Refusal.Invalid("an adopted file becomes a volume as it is: it has no parent, is no copy, and gets no space.");
+            throw Refusal.Invalid("an adopted file becomes a volume as is: it cannot have a parent, be a copy, or have space allocated.");
         }
         var (outside, path) = (request.Adopt!, term.Draft());
         await term.Share.AdoptAsync(outside, path);
@@ -68,28 +68,31 @@ sealed class AdoptedFile : IAsyncDisposable
     {
         if (!file.TryLock())
         {
-            throw Refusal.Conflict($"{outside} is not adopted: a program has it open. End that program.");
+            throw Refusal.Conflict($"cannot adopt {outside}: a program has it open. Stop that program.");
         }
         isRaw = format == VolumeFormat.Raw;
         var size = (await term.Share.LookAsync(path))!.SizeBytes;
         if (size == 0)
         {
-            throw Refusal.Conflict($"{outside} is not adopted: it is empty.");
+            throw Refusal.Conflict($"cannot adopt {outside}: it is empty.");
         }
         var image = new VolumeImage(new SegmentTable([new VolumeSegment(file.Data, 0, file.Data.SizeBytes)], 0, 0));
         DiskBytes = await SourceHeader.ReadAsync(image, isRaw ? DiskFormat.Raw : DiskFormat.Qcow2) switch
         {
             SourceCheck.Whole { Doubt: not null } => throw Refusal.Conflict(
-                $"{outside} is not adopted as raw: it begins like an image of another format. If it is one, say so with --format. If a guest wrote that into a raw disk, 'spm volume import' copies it."),
+                $"cannot adopt {outside} as raw: it starts with the header of another image format. If it is such an image, "
+                    + "specify --format. If a guest wrote that header to a raw disk, copy it with 'spm volume import'."),
             SourceCheck.Whole whole when !isRaw && whole.VirtualSizeBytes % CowSizes.CapacityGranularityBytes != 0 => throw Refusal.Conflict(
-                $"{outside} is not adopted: its disk of {whole.VirtualSizeBytes} bytes is not made of whole blocks of {CowSizes.CapacityGranularityBytes}. Make it larger with 'qemu-img resize', or import it."),
+                $"cannot adopt {outside}: its virtual size of {whole.VirtualSizeBytes} bytes is not a multiple of "
+                    + $"{CowSizes.CapacityGranularityBytes}. Enlarge it with 'qemu-img resize', or import it."),
             SourceCheck.Whole whole => CowSizes.RoundCapacity(isRaw ? size : whole.VirtualSizeBytes),
-            SourceCheck.Refused refused => throw Refusal.Conflict($"{outside} is not adopted as {(isRaw ? "raw" : "qcow2")}: {refused.Why}."),
+            SourceCheck.Refused refused => throw Refusal.Conflict($"cannot adopt {outside} as {(isRaw ? "raw" : "qcow2")}: {refused.Why}."),
             _ => throw new InvalidOperationException("a closed set of checks"),
         };
         if (DiskBytes < wantedBytes)
         {
-            throw Refusal.Conflict($"{outside} is not adopted: its disk has {SizeText.Format(DiskBytes)}, and {SizeText.Format(wantedBytes)} were asked for. Leave the size out, and resize the volume afterwards.");
+            throw Refusal.Conflict($"cannot adopt {outside}: its virtual size is {SizeText.Format(DiskBytes)}, "
+                + $"but {SizeText.Format(wantedBytes)} was requested. Omit the size, and resize the volume afterwards.");
         }
     }
 }

@@ -30,7 +30,7 @@ sealed partial class FileActivator
 
     public Task TurnAsync(Guid volume, LayerUse use) => AloneAsync(async () =>
     {
-        var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is not active on this host any more.");
+        var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
         var entry = there.Entry with { Use = use == LayerUse.Below ? VolumeUse.Read : there.ReadOnly ? VolumeUse.Write : there.Entry.Use };
         try
         {

@@ -150,7 +150,8 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))
             {
                 throw Refusal.Conflict(
-                    $"volume {volume}{(there.File.Info.Alias is { } alias ? $" ('{alias}')" : "")} is in use by {users()}. End that first. With --force it counts as deactivated, and the program keeps the file open and locked.");
+                    $"volume {volume}{(there.File.Info.Alias is { } alias ? $" ('{alias}')" : "")} is in use by {users()}. "
+                        + "Stop that first. With --force it is marked as deactivated, but the program keeps the file open and locked.");
             }
             var needed = chains.SelectMany(chain => chain.Layers).ToHashSet();
             var below = ChainOrSelf(files, volume).Where(layer => layer != volume && !needed.Contains(layer)).Select(Find).OfType<ActiveFile>().Where(layer => layer.IsBelow);
@@ -204,7 +205,8 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 await uses.PutAsync(renewed);
                 active = active.SetItem(there.Volume, there with { Entry = renewed });
             }
-            return former.Count == 0 ? [] : [$"{former.Count} volumes were active here before this machine started anew; they are not any more"];
+            return former.Count == 0 ? [] : [$"{former.Count} volumes were active here before this host rebooted; "
+                + "they are no longer active"];
         }
         finally
         {
@@ -256,7 +258,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         if (!membership.IsValid)
         {
             // R12: without a host id nothing new is activated; what is active goes on.
-            throw Refusal.Unavailable("this node does not hold its host id now, so it activates no volumes. See 'spm status'.");
+            throw Refusal.Unavailable("this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
         }
     }
 
@@ -272,7 +274,8 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 throw Refusal.Conflict(other.Use == VolumeUse.Work
                     ? $"volume {volume.Info.Name} is being changed by {name}; try again when that is done."
                     : isAlive ? $"volume {volume.Info.Name} is active for writing on {name}; deactivate it there first."
-                    : $"volume {volume.Info.Name} was active on {name}, and its file is still open there. The server frees it within its lease time, usually 90 s, once that host is gone.");
+                    : $"volume {volume.Info.Name} was active on {name}, and its file is still open there. Once that host is down, "
+                        + "the server releases the file within its lease time, usually 90 s.");
             }
         }
     }

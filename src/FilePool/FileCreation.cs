@@ -67,7 +67,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
         // Whoever moves it has locked its uuid.
         return term.Volumes.File(wanted.Uuid) is null ? await CreateAsync(wanted, arrival, null, isWhole: false, null, new Progress<double>(), stop)
-            : throw Refusal.Conflict($"volume {wanted.Uuid} exists in this domain already; it was not changed.");
+            : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed.");
     }
 
     /// <summary>What arrives keeps all that is said of it; ILLEGAL is how oVirt says that it is not to be used yet.</summary>
@@ -84,7 +84,8 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         if (term.Volumes.File(wanted.Uuid) is { HasText: false })
         {
-            throw Refusal.Conflict($"volume {wanted.Uuid} is not created: there is a file of that name without a text. Bring its text back, delete the file with 'spm volume delete', or choose another uuid.");
+            throw Refusal.Conflict($"cannot create volume {wanted.Uuid}: a file of that name exists without metadata. "
+                + "Restore its metadata, delete the file with 'spm volume delete', or choose another uuid.");
         }
         return wanted.Accept(there, isCopy);
     }
@@ -95,7 +96,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         origin.Recheck(work);
         if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })
         {
-            ImageWork.RefuseOverfull(parent, "does not become a parent", slot => slot with { Role = VolumeRole.Internal });
+            ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
         var (rules, what) = (new FileSpaceRules(term), $"volume {wanted.Name} was not created");
         using var promised = rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what);
@@ -129,7 +130,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
     {
         if (VolumeText.TryWrite(SlotOf(wanted, origin, isWhole), out var text) is var error && error != SlotError.None)
         {
-            throw Refusal.Invalid($"volume {wanted.Name} cannot be described: {Volumes.Explanation.Of(error, "")}.");
+            throw Refusal.Invalid($"the metadata of volume {wanted.Name} cannot be written: {Volumes.Explanation.Of(error, "")}.");
         }
         var (data, lease) = ($"{draft}/{wanted.Name}", $"{draft}/{wanted.Name}{FileCatalogue.LeaseSuffix}");
         if (taken is not null)

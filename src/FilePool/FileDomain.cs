@@ -74,12 +74,15 @@ sealed class FileDomain : ILeaseGround
         if (storage.Description.Version != DomainLimits.Version)
         {
             throw Refusal.Conflict(
-                $"{share.Path}: domain {storage.Uuid} is of version {storage.Description.Version}: it can be read ('spm domain info', 'spm volume list') but not changed. Upgrade it to version {DomainLimits.Version} in oVirt, then adopt it with 'spm domain adopt'.");
+                $"{share.Path}: domain {storage.Uuid} has version {storage.Description.Version}: it can be read ('spm domain info', "
+                    + $"'spm volume list') but not changed. Upgrade it to version {DomainLimits.Version} in oVirt, "
+                    + "then adopt it with 'spm domain adopt'.");
         }
         if (storage.Settings is null)
         {
             throw Refusal.Conflict(
-                $"{share.Path}: domain {storage.Uuid} has no {DomainFiles.Settings}: oVirt made it, and it is not adopted yet. It can be read; 'spm domain adopt --domain {share.Path}' shows what has to be added before it can be served.");
+                $"{share.Path}: domain {storage.Uuid} has no {DomainFiles.Settings}: it was created by oVirt and is not adopted yet. "
+                    + $"It can be read; 'spm domain adopt --domain {share.Path}' shows what must be added before it can be served.");
         }
         if (!readOnly)
         {
@@ -111,7 +114,8 @@ sealed class FileDomain : ILeaseGround
         // LOCALFS is of one host, whatever it lies on: so it was made, or so oVirt has it.
         if (domain.Type != "LOCALFS" && share.WhyNotShared is { } why)
         {
-            throw Refusal.Conflict($"{share.Path} is not used: {why}: two hosts could write one disk. Mount it with NFS 4 and without 'nolock'.");
+            throw Refusal.Conflict(
+                $"cannot use {share.Path}: {why}: two hosts could write to the same disk. Mount it with NFS 4 and without 'nolock'.");
         }
     }
 
@@ -188,7 +192,8 @@ sealed class FileDomain : ILeaseGround
     public Task WhenAllWritesReturnedAsync() => Task.WhenAll(All.Select(file => file.WhenAllWritesReturnedAsync()));
 
     public async Task<LeaseTiming?> ReadTimingAsync() => await FileStorage.SettingsAsync(Share) is { } now ? TimingOf(now)
-        : throw Refusal.Unavailable($"{Path}: no host id is taken because {DomainFiles.Settings} is gone: the domain was released, or the share is not mounted any more.");
+        : throw Refusal.Unavailable($"{Path}: cannot acquire a host id because {DomainFiles.Settings} is missing: the domain was released, "
+            + "or the share is no longer mounted.");
 
     /// <summary>R23: does what this process has open still count?</summary>
     /// <returns>Why not, for people.</returns>
@@ -205,10 +210,10 @@ sealed class FileDomain : ILeaseGround
             // F3: whoever opens the file anew can read it, and this process can not.
             using var again = Share.OpenRecords(DomainFiles.Ids, readOnly: true, SectorSize);
             await again.Window(0, SectorSize).ReadAsync(0, sector);
-            return $"the server does not know this host's locks any more, since it did not hear of it for too long ({failed.Message})";
+            return $"the server has dropped this host's locks, because the host was out of contact for too long ({failed.Message})";
         }
         return await Share.LookAsync(DomainFiles.Ids) is { } now && now.Inode == idsInode ? null
-            : $"{DomainFiles.Ids} is gone or another file: the domain was released or copied, or the share is not mounted any more";
+            : $"{DomainFiles.Ids} is missing or was replaced: the domain was released or copied, or the share is no longer mounted";
     }
 
     public void Dispose()

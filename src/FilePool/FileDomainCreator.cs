@@ -28,7 +28,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         var description = Describe(options);
         if (description.Problem() is { } problem)
         {
-            throw Refusal.Invalid($"the domain is not made: {problem}.");
+            throw Refusal.Invalid($"cannot create the domain: {problem}.");
         }
         CheckTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds);
         FileDomain.RefuseUnshared(parent, description);
@@ -46,7 +46,8 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
             await FormatAsync(draft, options);
             await parent.WriteAsync($"{draft}/{DomainFiles.Settings}", SettingsOf(options).ToBytes());
             await parent.WriteAsync($"{draft}/{DomainFiles.Metadata}", Encoding.UTF8.GetBytes(description.ToLines()));
-            return await parent.MoveAsync(draft, folder) == MoveOutcome.Done ? folder : throw Refusal.Conflict($"{parent.Path} got a folder {folder} meanwhile. Nothing was made.");
+            return await parent.MoveAsync(draft, folder) == MoveOutcome.Done ? folder
+                : throw Refusal.Conflict($"{parent.Path}: directory {folder} has appeared in the meantime. Nothing was created.");
         }
         catch
         {
@@ -60,7 +61,8 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
     {
         if (ioSeconds is < 1 or > 255 || watchdogSeconds is < 0 or > 3600)
         {
-            throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; 10 and 0 are usual for a domain on files.");
+            throw Refusal.Invalid(
+                "the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; 10 and 0 are typical for a file domain.");
         }
     }
 
@@ -93,11 +95,12 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
     {
         if (await parent.LookAsync(DomainFiles.Metadata) is not null)
         {
-            throw Refusal.Conflict($"{parent.Path} is a domain itself. Give the directory that is to have the new one; several domains may lie side by side.");
+            throw Refusal.Conflict($"{parent.Path} is a domain itself. Specify the directory that will contain the new one; "
+                + "a directory can hold several domains.");
         }
         if (await parent.LookAsync(domain.ToString()) is not null)
         {
-            throw Refusal.Conflict($"{parent.Path}/{domain} is there already. Nothing was changed; give another --uuid.");
+            throw Refusal.Conflict($"{parent.Path}/{domain} already exists. Nothing was changed; specify another --uuid.");
         }
     }
 

@@ -18,11 +18,12 @@ sealed record FileGarbage(string Kind, string Place, string Reason, string? Path
         {
             if (entry.Name.StartsWith(OvirtRemoved, StringComparison.Ordinal))
             {
-                found.Add(new("removal", $"{DomainFiles.Images}/{entry.Name}", "oVirt deleted this disk and did not get to its files", $"{DomainFiles.Images}/{entry.Name}"));
+                found.Add(new("removal", $"{DomainFiles.Images}/{entry.Name}", "oVirt deleted this disk but left its files behind",
+                    $"{DomainFiles.Images}/{entry.Name}"));
             }
             else if (!FileCatalogue.IsUuid(entry.Name) || entry.Kind != EntryKind.Folder)
             {
-                found.Add(new("file", $"{DomainFiles.Images}/{entry.Name}", "it belongs to no disk; somebody put it there", null));
+                found.Add(new("file", $"{DomainFiles.Images}/{entry.Name}", "it belongs to no disk; it was put there from outside", null));
             }
         }
         foreach (var folder in await storage.FoldersAsync())
@@ -45,14 +46,15 @@ sealed record FileGarbage(string Kind, string Place, string Reason, string? Path
             var (name, place) = (entry.Name.EndsWith(FileCatalogue.LeaseSuffix, StringComparison.Ordinal) ? entry.Name[..^FileCatalogue.LeaseSuffix.Length] : entry.Name, $"{DomainFiles.Images}/{folder.Name}/{entry.Name}");
             if (!FileCatalogue.IsUuid(name))
             {
-                yield return new("file", place, "it belongs to no volume; somebody put it there", null);
+                yield return new("file", place, "it belongs to no volume; it was put there from outside", null);
             }
             else if (!texts.Contains(name) && !busy.Contains(Guid.Parse(name)))
             {
                 // A disk whose text was lost looks the same as what a creation left: only a person can tell.
                 yield return entry.Name == name
-                    ? new("volume", place, "it has no text: bring that back from a backup, or delete it with 'spm volume delete'", null)
-                    : new("lease", place, "its volume is gone", folder.Entries.Any(other => other.Name == name) || entry.Kind != EntryKind.File ? null : place);
+                    ? new("volume", place, "it has no metadata: restore that from a backup, or delete it with 'spm volume delete'", null)
+                    : new("lease", place, "its volume no longer exists",
+                        folder.Entries.Any(other => other.Name == name) || entry.Kind != EntryKind.File ? null : place);
             }
         }
     }

@@ -13,11 +13,12 @@ sealed class FileGrowth(FileWork work)
     {
         if (bytes > DomainLimits.LargestDiskBytes)
         {
-            throw Refusal.Invalid($"a disk of {bytes} bytes is not possible; up to {SizeText.Format(DomainLimits.LargestDiskBytes)} are.");
+            throw Refusal.Invalid(
+                $"a disk size of {bytes} bytes is out of range; the maximum is {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
         }
         if (volume.Slot!.Role == VolumeRole.Shared || work.ChildrenOf(volume).Count > 0)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not extended: others are based on it and rely on it not changing.");
+            throw Refusal.Conflict($"cannot extend volume {volume.Name}: other volumes are based on it, so it must not change.");
         }
         var capacity = CowSizes.RoundCapacity(bytes);
         using var locked = work.Locks.Take([volume.Uuid]);

@@ -18,7 +18,8 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
     /// <summary>As long as their files: what a sparse one takes says nothing of where it ends.</summary>
     protected override async Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => await Task.WhenAll(chain.Select(async volume =>
     {
-        var file = await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path) ?? throw Refusal.Conflict($"volume {volume.Name} is not moved: its file is gone.");
+        var file = await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path)
+            ?? throw Refusal.Conflict($"cannot move volume {volume.Name}: its file is missing.");
         return MovedVolume.Of(volume) with { AllocatedBytes = CowSizes.RoundUp(file.SizeBytes, MovedVolume.FileUnitBytes) };
     }));
 

@@ -22,7 +22,8 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
         }
         if (volume.Has(VolumeProblemKind.SharedSlot))
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not deleted: {string.Join("; ", volume.Problems.Select(problem => problem.Text))}.");
+            throw Refusal.Conflict(
+                $"cannot delete volume {volume.Name}: {string.Join("; ", volume.Problems.Select(problem => problem.Text))}.");
         }
         await SpaceReserve.AdjustAsync(term.Share);
         await using var hold = await work().HoldAsync([volume]);
@@ -120,7 +121,8 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
         var others = (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}") ?? []).Where(entry => !known.Contains(entry.Name)).ToList();
         if (others.Count > 0 || files.Exists(file => file.Folders is not [var own] || own != folder))
         {
-            throw Refusal.Conflict($"{what}: {DomainFiles.Images}/{folder} has more than this disk{(others.Count > 0 ? $": {others[0].Name}" : "")}. Move that away first; 'spm domain gc' shows what nobody needs.");
+            throw Refusal.Conflict($"{what}: {DomainFiles.Images}/{folder} contains more than this "
+                + $"disk{(others.Count > 0 ? $": {others[0].Name}" : "")}. Move that elsewhere first; 'spm domain gc' lists unused files.");
         }
         await term.MoveAsync($"{DomainFiles.Images}/{folder}", draft, what);
         files.ForEach(file => term.Volumes.Remove(file.Uuid, folder, isFolderGone: true));

@@ -37,7 +37,9 @@ sealed class FileSpaceRules(FileTerm term)
         if (bytes > space.FreeBytes - space.ReserveBytes)
         {
             throw Refusal.NoSpace(
-                $"{what}: {SizeText.Format(bytes)} are needed, and the file system has {SizeText.Format(space.FreeBytes)} free{(space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} are kept for running guests" : "")}. Delete volumes, or make it larger.");
+                $"{what}: {SizeText.Format(bytes)} needed, but the file system has {SizeText.Format(space.FreeBytes)} free"
+                    + (space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} is reserved for running guests" : "")
+                    + ". Delete volumes, or enlarge it.");
         }
     }
 

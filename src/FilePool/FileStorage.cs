@@ -16,7 +16,8 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
     public static async Task<FileStorage> OpenAsync(IShare share)
     {
         var text = await share.ReadAsync(DomainFiles.Metadata)
-            ?? throw Refusal.Conflict($"{share.Path} has no {DomainFiles.Metadata}: it is no storage domain. 'spm domain create --kind file' makes one; a share that should be mounted there may not be.");
+            ?? throw Refusal.Conflict($"{share.Path} has no {DomainFiles.Metadata}: it is not a storage domain. If a share belongs there, "
+                + "check that it is mounted. To create a domain, run 'spm domain create --kind file'.");
         if (DomainMetadata.TryParseLines(Encoding.UTF8.GetString(text).ReplaceLineEndings("\n").TrimStart('\uFEFF').Split('\n'), out var description, out var where) is var error && error != DomainError.None)
         {
             throw Refusal.Damaged($"{share.Path}: {DomainFiles.Metadata} is not valid: {Explain(error, where)} ({error}).");
@@ -45,7 +46,8 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
     /// <summary>Every folder below <c>images</c>, some at a time.</summary>
     public async Task<IReadOnlyList<ImageFolder>> FoldersAsync()
     {
-        var names = (await Share.ListAsync(DomainFiles.Images) ?? throw Refusal.Damaged($"{Share.Path}: the folder '{DomainFiles.Images}' is missing."))
+        var names = (await Share.ListAsync(DomainFiles.Images)
+            ?? throw Refusal.Damaged($"{Share.Path}: the directory '{DomainFiles.Images}' is missing."))
             .Where(entry => entry.Kind == EntryKind.Folder).Select(entry => entry.Name).ToList();
         // The share does as many at once as it can; a folder that is gone by now was deleted meanwhile.
         var read = await Task.WhenAll(names.Select(async name => await Share.ListAsync($"{DomainFiles.Images}/{name}", VolumeText.Suffix) is { } entries ? new ImageFolder(name, entries) : null));
@@ -60,7 +62,9 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
             return null;
         }
         return PoolSettings.TryParse(bytes, out var settings, out var why) ? settings : throw Refusal.Damaged(
-            $"{share.Path}: {DomainFiles.Settings} is not valid: {why}. Nothing is served with guessed timeouts. Restore the file from a backup; if there is none, 'spm domain release' and 'spm domain adopt' make a new one once no host uses the domain.");
+            $"{share.Path}: {DomainFiles.Settings} is not valid: {why}. The domain is not served without known timeouts. "
+                + "Restore the file from a backup; if there is none, recreate it with 'spm domain release' and 'spm domain adopt' once no "
+                + "host uses the domain.");
     }
 
     static string Explain(DomainError error, string where) => error switch

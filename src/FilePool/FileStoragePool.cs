@@ -163,7 +163,8 @@ sealed class FileStoragePool : ILeadingPool
             await LiveMarks.RefuseInWorkAsync(work, volume);
             if (work.IsMerging(volume))
             {
-                throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and is deleted with that. 'spm journal show' shows what the merge waits for.");
+                throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and will be deleted by the merge. "
+                    + "'spm journal show' shows what the merge is waiting for.");
             }
             return await removal.DeleteAsync(volume, id, asked.Wipe, progress);
         },

@@ -70,7 +70,8 @@ sealed class FileTerm : ITerm
         {
             if (!fence.MayWrite() || clock.GetElapsedTime(started) > LocksLast)
             {
-                return new TermStart.Failed("a former SPM still has its locks on the domain's files and may write: its process did not end, or the server does not give up the locks of a host that is gone");
+                return new TermStart.Failed("a former SPM still holds locks on the domain's files and may write: "
+                    + "its process has not exited, or the server has not released the locks of a host that is down");
             }
             await Pause.ForAsync(LockPause, clock, CancellationToken.None);
         }
@@ -90,7 +91,8 @@ sealed class FileTerm : ITerm
             var settings = await FileStorage.SettingsAsync(domain.Share);
             if (settings is null)
             {
-                return new TermStart.Failed($"{DomainFiles.Settings} is gone: the domain was released, or the share is not mounted any more");
+                return new TermStart.Failed(
+                    $"{DomainFiles.Settings} is missing: the domain was released, or the share is no longer mounted");
             }
             var before = await domain.Journal.ReadAsync(null);
             var former = await FormerAsync(domain.Share);
@@ -101,7 +103,8 @@ sealed class FileTerm : ITerm
             }
             if (before.Later is { } later)
             {
-                return new TermStart.Failed($"the journal has {later}. A later version of this program led this pool; upgrade this host");
+                return new TermStart.Failed(
+                    $"the journal has {later}. A later version of this program has been SPM of this pool; upgrade this host");
             }
             var journal = new OperationJournal(domain.Journal, fence.Epoch, before);
             var term = new FileTerm(domain, fence, journal, settings, clock, counters, saw) { Notes = [.. before.Damage.Select(damage => damage.ToString())] };
@@ -201,23 +204,25 @@ sealed class FileTerm : ITerm
         {
             if (!Volatile.Read(ref accepts) || !Fence.MayWrite())
             {
-                throw Refusal.NotLeader($"{what}: this host is not the SPM any more. Nothing was changed; try again: the request then goes to the new SPM.");
+                throw Refusal.NotLeader(
+                    $"{what}: this host is no longer the SPM. Nothing was changed; try again, and the request goes to the new SPM.");
             }
             switch (await Share.MoveAsync(from, to))
             {
                 case MoveOutcome.NotThere when await Share.LookAsync(Workshop) is null:
-                    Fence.Close("the folder of this epoch is gone: another host is SPM");
+                    Fence.Close("the directory of this epoch is missing: another host is SPM");
                     throw Refusal.NotLeader($"{what}: another host is SPM. Nothing was changed; try again.");
                 case MoveOutcome.NotThere:
-                    throw Refusal.Conflict($"{what}: {from} or the folder of {to} is gone. Another program changed the domain.");
+                    throw Refusal.Conflict($"{what}: {from} or the directory of {to} is missing. Another program changed the domain.");
                 case MoveOutcome.InTheWay:
-                    throw Refusal.Conflict($"{what}: {to} is there already. Another program made it; nothing was changed.");
+                    throw Refusal.Conflict($"{what}: {to} already exists. Another program created it; nothing was changed.");
             }
             // R1: it happened; whether a successor had read the folder before is not known once the deadline has passed.
             if (!Fence.MayWrite())
             {
                 counters.Unknown();
-                throw Refusal.Unknown($"{what}, or it was: this host stopped being SPM in that moment. Try again: that is harmless.");
+                throw Refusal.Unknown(
+                    $"{what}, or the outcome is unknown: this host lost the SPM role during the operation. It is safe to try again.");
             }
             counters.Committed(1, clock.GetElapsedTime(started));
         }
@@ -235,7 +240,7 @@ sealed class FileTerm : ITerm
     public Refusal Unsure(string what, IOException failed)
     {
         Fence.Close(failed.Message);
-        return Refusal.Unknown($"{what}, or it was: {failed.Message} Try again in a moment: that is harmless.");
+        return Refusal.Unknown($"{what}, or the outcome is unknown: {failed.Message} It is safe to try again in a moment.");
     }
 
     /// <summary>For a change of several steps in the folder of an image: a deletion that takes a whole folder must not take along what is just being added.</summary>
@@ -254,7 +259,7 @@ sealed class FileTerm : ITerm
         {
             if (!await WriteJournalAsync())
             {
-                throw Refusal.NotLeader($"volume {volume} was not changed: this host is not the SPM any more. Try again.");
+                throw Refusal.NotLeader($"volume {volume} was not changed: this host is no longer the SPM. Try again.");
             }
         }
         catch (Exception failed) when (failed is IOException or Refusal)
@@ -265,7 +270,7 @@ sealed class FileTerm : ITerm
             {
                 // R6: it may still land.
                 Fence.Close(failed.Message);
-                throw Refusal.Unknown($"whether volume {volume} is changed is not known: {failed.Message}. Try again: that is harmless.");
+                throw Refusal.Unknown($"it is not known whether volume {volume} was changed: {failed.Message}. It is safe to try again.");
             }
             throw;
         }

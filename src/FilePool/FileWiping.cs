@@ -31,7 +31,8 @@ static class FileWiping
             {
                 if (!term.Fence.MayWrite())
                 {
-                    throw Refusal.Unknown("this host stopped being SPM while it wiped a deleted volume. The volume is gone; the current SPM wipes the rest.");
+                    throw Refusal.Unknown("this host lost the SPM role while wiping a deleted volume. The volume is deleted; "
+                        + "the current SPM completes the wipe.");
                 }
                 var length = (int)Math.Min(StepBytes, end - at);
                 await file.Data.WriteAsync(at, zeros.AsMemory(0, length));

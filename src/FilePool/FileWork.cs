@@ -91,7 +91,9 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 await Protection.LiftAsync(
                     term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile."));
                 holds.Add(space.TryHold(volume.Name, most) ?? throw Refusal.Conflict(
-                    $"volume {volume.Name} is open in a program, on whatever host{(others.Count > 0 ? $"; {await NameAsync(others[0].HostId)} had it active" : "")}. End that program. Where a host is gone, the server frees the file within its lease time, usually 90 s."));
+                    $"volume {volume.Name} is open in a program on one of the "
+                        + $"hosts{(others.Count > 0 ? $"; {await NameAsync(others[0].HostId)} had it active" : "")}. Stop that program. "
+                        + "If its host is down, the server releases the file within its lease time, usually 90 s."));
                 holds.Locked.Add(volume.Uuid);
                 foreach (var former in others)
                 {
@@ -117,7 +119,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override ImageLayer Layer(VolumeInfo volume)
     {
-        var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid text.");
+        var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.
         var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : FileSpace.MostBytes(DomainLimits.LargestDiskBytes);
         return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
@@ -132,14 +134,15 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public override async Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
     {
         var file = term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");
-        var next = change(file.Info.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid text."));
+        var next = change(file.Info.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata."));
         if (VolumeText.TryWrite(next, out var text) is var error && error != SlotError.None)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not changed: {Explanation.Of(error, "")}.");
+            throw Refusal.Conflict($"cannot change volume {volume.Name}: {Explanation.Of(error, "")}.");
         }
         if (file.Info.Has(VolumeProblemKind.SharedSlot))
         {
-            throw Refusal.Conflict($"volume {volume.Name} is not changed: {string.Join("; ", file.Info.Problems.Select(problem => problem.Text))}.");
+            throw Refusal.Conflict(
+                $"cannot change volume {volume.Name}: {string.Join("; ", file.Info.Problems.Select(problem => problem.Text))}.");
         }
         var what = $"volume {volume.Name} was not changed";
         foreach (var folder in file.Folders)
@@ -156,7 +159,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         var free = (await term.Share.SpaceAsync()).FreeBytes;
         if (bytes - volume.AllocatedBytes > free)
         {
-            throw Refusal.NoSpace($"volume {volume.Name} needs {SizeText.Format(bytes - volume.AllocatedBytes)} more, and the file system has {SizeText.Format(free)} free. Delete volumes, or make it larger.");
+            throw Refusal.NoSpace($"volume {volume.Name} needs {SizeText.Format(bytes - volume.AllocatedBytes)} more, "
+                + $"but the file system has {SizeText.Format(free)} free. Delete volumes, or enlarge it.");
         }
     }
 

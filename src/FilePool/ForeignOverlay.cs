@@ -32,7 +32,7 @@ static class ForeignOverlay
         {
             if (Path.GetFileName(await BackingFileAsync(storage, $"{folder}/{entry.Name}")) == file.Info.Name)
             {
-                return $"its newest data are in {storage.Share.Path}/{folder}/{entry.Name}, an external snapshot that is not part of the "
+                return $"its latest data is in {storage.Share.Path}/{folder}/{entry.Name}, an external snapshot that is not part of the "
                     + "pool. Merge that file ('virsh blockcommit --active --pivot', or 'qemu-img commit' while the guest is off), "
                     + "then remove it. 'spm snapshot create' takes snapshots inside the pool";
             }

@@ -19,10 +19,12 @@ static class ShareCheck
         try
         {
             var storage = await open();
-            findings.Add(new(true, "domain", $"{storage.Uuid}, version {storage.Description.Version}, epoch {storage.Settings?.Pool.Epoch ?? 0}{(storage.Settings is null ? "; made by oVirt, not adopted" : "")}"));
+            findings.Add(new(true, "domain", $"{storage.Uuid}, version {storage.Description.Version}, "
+                + $"epoch {storage.Settings?.Pool.Epoch ?? 0}{(storage.Settings is null ? "; created by oVirt, not adopted" : "")}"));
             if (storage.Settings is { Space.Wrong: { Count: > 0 } wrong })
             {
-                findings.Add(new(false, "domain", $"{string.Join(", ", wrong)} in {DomainFiles.Settings} are not valid: the most cautious setting is used; 'spm domain set' writes them again"));
+                findings.Add(new(false, "domain", $"{string.Join(", ", wrong)} in {DomainFiles.Settings} are not valid: "
+                    + "the most conservative setting is used; 'spm domain set' rewrites them"));
             }
             if (storage.Settings is not null && storage.Description.Version == DomainLimits.Version)
             {
@@ -48,7 +50,8 @@ static class ShareCheck
     {
         if (domain.Reading.FirstError is var error && error != RecordError.None)
         {
-            findings.Add(new(false, "spm", $"superblock, byte 0: {Explanation.Of(error)}; the second one at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
+            findings.Add(new(false, "spm",
+                $"superblock, byte 0: {Explanation.Of(error)}; the copy at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
         }
         await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
         await GroundCheck.SpmLeaseAsync(domain.Leases, ((ILeaseGround)domain).SpmLeaseOffset, domain.Geometry, findings);

@@ -65,7 +65,7 @@ sealed class ShareReader(IShare share) : IStoragePool
 
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request.OnlyReads
         ? handlers.AnswerAsync(request, progress, stop)
-        : throw new InvalidOperationException("a reader takes no lease: what changes the pool goes through an offline pool");
+        : throw new InvalidOperationException("a reader holds no lease: changes must go through an offline pool");
 
     public ValueTask DisposeAsync()
     {
@@ -83,7 +83,9 @@ sealed class ShareReader(IShare share) : IStoragePool
 /// <summary>What only a volume group has.</summary>
 static class Unsupported
 {
-    public static Refusal Guard => Refusal.Unsupported("a domain on files has no volume group that lvm2 could change, so there is nothing to guard.");
+    public static Refusal Guard => Refusal.Unsupported(
+        "a file domain has no volume group that lvm2 could change, so there is nothing to guard.");
 
-    public static Refusal Device => Refusal.Unsupported("a domain on files has no devices of its own: make the file system larger, on the server if it is one of the network.");
+    public static Refusal Device => Refusal.Unsupported(
+        "a file domain has no devices of its own: enlarge the file system instead (on the server, for a network file system).");
 }

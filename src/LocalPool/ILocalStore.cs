@@ -47,14 +47,16 @@ interface ILocalStore : IAsyncDisposable
     /// <summary>Makes a template readable that is not here, for volumes that are linked to it.</summary>
     /// <returns>With the size of its disk.</returns>
     Task<StoredVolume> ReachAsync(StoredVolume template, CancellationToken stop) => throw Refusal.Unsupported(
-        $"--now is for domains of thin volumes: in a {Kind} domain a volume shares blocks with its template, which has to be here. Leave it out: the template is fetched first, once for all.");
+        $"--now is only for LVM thin domains: in a {Kind} domain a volume shares blocks with its template, which must be on this host. "
+            + "Omit it: the template is then fetched first, once for all volumes.");
 
     /// <summary>A disk that reads as its template until it is written.</summary>
     /// <param name="template">As <see cref="ReachAsync"/> gave it.</param>
-    Task<IVolumeDraft> LinkAsync(StoredVolume template, VolumeNotes notes) => throw new InvalidOperationException("no template was reached");
+    Task<IVolumeDraft> LinkAsync(StoredVolume template, VolumeNotes notes) => throw new InvalidOperationException("no template was opened");
 
     /// <summary>Writes into a linked volume, which nobody uses, what it still reads from its template. Begun again it goes on.</summary>
-    Task UnlinkAsync(StoredVolume volume, IProgress<double> progress, CancellationToken stop) => throw new InvalidOperationException("no volume is linked here");
+    Task UnlinkAsync(StoredVolume volume, IProgress<double> progress, CancellationToken stop) => throw new InvalidOperationException(
+        "this store has no linked volumes");
 
     /// <summary>Changes what is said of it, not its size.</summary>
     Task NoteAsync(VolumeNotes notes);

@@ -31,7 +31,7 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
                 }
                 break;
             default:
-                throw new InvalidOperationException("nothing else comes from outside");
+                throw new InvalidOperationException("unknown kind of external source");
         }
         await open.FlushAsync();
     }

@@ -17,7 +17,7 @@ sealed class LocalCreation(
     {
         if (!Guid.TryParse(request.Volume, out var uuid) || uuid == Guid.Empty)
         {
-            throw Refusal.Invalid("'volume' has to be a uuid that the caller chooses, so that a repeated request creates one volume only.");
+            throw Refusal.Invalid("'volume' must be a uuid chosen by the caller, so that a repeated request creates only one volume.");
         }
         if (request is { Parent: not null, Source: not null })
         {
@@ -25,15 +25,15 @@ sealed class LocalCreation(
         }
         if (request.Adopt is not null)
         {
-            throw Refusal.Unsupported("--adopt is for domains in a directory that hosts share. 'spm volume import' copies the file.");
+            throw Refusal.Unsupported("--adopt is only for file domains on shared storage. Use 'spm volume import' to copy the file.");
         }
         if (request.Format is not ("cow" or "raw" or "tree"))
         {
-            throw Refusal.Invalid($"the format has to be 'cow', 'raw' or 'tree': 'cow' and 'raw' both make a thin disk here.");
+            throw Refusal.Invalid("the format must be 'cow', 'raw' or 'tree': 'cow' and 'raw' both create a thin disk in this domain.");
         }
         if (request is { Now: true, Parent: null })
         {
-            throw Refusal.Invalid("--now means a template that was not fetched: name it with --parent.");
+            throw Refusal.Invalid("--now requires a template that has not been fetched: specify it with --parent.");
         }
         request = outside is null ? request : ImageOrigin.Filled(request, outside);
         // A copy shares its blocks, too, until one of the two is written.
@@ -51,7 +51,7 @@ sealed class LocalCreation(
         if (there is not null)
         {
             return outside is null && there.Notes.SizeBytes == notes.SizeBytes && there.Notes.Origin == notes.Origin && there.Notes.Content == notes.Content ? there
-                : throw Refusal.Conflict($"volume {uuid} exists already. Delete it first, or choose another uuid.");
+                : throw Refusal.Conflict($"volume {uuid} already exists. Delete it first, or choose another uuid.");
         }
         await space.RefuseFullAsync(request.Preallocate ? notes.SizeBytes : 0, notes.SizeBytes, $"volume {LocalDescription.Called(notes)} was not created");
         await using var draft = origin is null ? await store.MakeAsync(notes, progress, stop) : !origin.IsThere ? await store.LinkAsync(origin, notes with { IsLinked = true }) : await store.SnapshotAsync(origin, notes);
@@ -75,8 +75,10 @@ sealed class LocalCreation(
         if (versions is [])
         {
             throw Refusal.Conflict(volume.IsThere
-                ? $"volume {LocalDescription.Called(volume.Notes)} begins with its template each time, and that was forgotten. Add it again with the same uuid, {volume.Notes.Origin}, or take --reset off."
-                : $"the content of volume {LocalDescription.Called(volume.Notes)} is lost, and there is no template to make it from. 'spm volume delete' forgets it.");
+                ? $"volume {LocalDescription.Called(volume.Notes)} is reset to its template on each activation, "
+                    + $"but the template was forgotten. Add it again with the same uuid, {volume.Notes.Origin}, or turn --reset off."
+                : $"the content of volume {LocalDescription.Called(volume.Notes)} is lost, and there is no template to recreate it from. "
+                    + "Remove it with 'spm volume delete'.");
         }
         using var kept = locks.Share(versions.Select(version => version.Uuid));
         StoredVolume template;
@@ -88,7 +90,7 @@ sealed class LocalCreation(
         {
             // A broken or unreachable update must not keep machines from starting.
             template = versions.First(version => version.IsThere);
-            note($"volume {LocalDescription.Called(volume.Notes)} begins with the older template {template.Name}: {failed.Message}");
+            note($"volume {LocalDescription.Called(volume.Notes)} is reset to the older template {template.Name}: {failed.Message}");
         }
         var size = Math.Max(volume.Notes.SizeBytes, template.Notes.SizeBytes);
         await using var draft = await store.SnapshotAsync(template, volume.Notes with { SizeBytes = size, Origin = template.Uuid, IsLinked = false });
@@ -110,7 +112,8 @@ sealed class LocalCreation(
 
     /// <exception cref="Refusal">No disk has this size.</exception>
     public static long Checked(long sizeBytes) => sizeBytes is > 0 and <= DomainLimits.LargestDiskBytes ? sizeBytes
-        : throw Refusal.Invalid($"a virtual size of {sizeBytes} bytes is not possible; 1 byte to {SizeText.Format(DomainLimits.LargestDiskBytes)} are.");
+        : throw Refusal.Invalid(
+            $"a virtual size of {sizeBytes} bytes is out of range: use 1 byte to {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
 
     VolumeNotes NotesOf(CreateVolumeRequest request, Guid uuid, StoredVolume? origin)
     {
@@ -119,11 +122,12 @@ sealed class LocalCreation(
         var size = request.VirtualSizeBytes == 0 && (origin is not null || content == VolumeContent.Tree) ? least : store.RoundSize(LocalDescription.RoundSize(Checked(request.VirtualSizeBytes)));
         if (size < least)
         {
-            throw Refusal.Invalid($"{SizeText.Format(size)} are less than the {SizeText.Format(least)} of {LocalDescription.Called(origin!.Notes)}: the end of its disk would be lost. Give a larger size, or leave it out.");
+            throw Refusal.Invalid($"{SizeText.Format(size)} is less than the {SizeText.Format(least)} of "
+                + $"{LocalDescription.Called(origin!.Notes)}: the disk would be truncated. Specify a larger size, or omit it.");
         }
         if (request.Preallocate && (origin is not null || content == VolumeContent.Tree))
         {
-            throw Refusal.Unsupported("--preallocate is for new empty disks: one that is made from another shares its blocks.");
+            throw Refusal.Unsupported("--preallocate is only for new empty disks: a disk created from another shares its blocks.");
         }
         return new VolumeNotes(uuid, content, size) { Alias = request.Alias, Created = clock.GetUtcNow(), Origin = origin?.Uuid ?? Guid.Empty, IsWhole = request.Preallocate };
     }

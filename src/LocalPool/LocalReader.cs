@@ -8,7 +8,8 @@ namespace OvirtSpm.LocalPool;
 static class LocalReader
 {
     public const string NoChains =
-        "on a host's own disk a snapshot is a volume of its own. 'spm volume create --parent DISK' takes one, and 'spm volume export' makes a backup, also while the guest runs.";
+        "on local storage a snapshot is a separate volume. Take one with 'spm volume create --parent DISK', "
+            + "or back the disk up with 'spm volume export'; the guest can keep running.";
 
     public static RequestHandlers HandlersOf(ILocalStore store, string host, ITemplateSources templates) => new RequestHandlers { Otherwise = request => Refuse(request, store) }
         .On(async (ListVolumesRequest _) =>
@@ -41,14 +42,15 @@ static class LocalReader
     static Refusal Refuse(IPoolRequest request, ILocalStore store) => Refusal.Unsupported(request switch
     {
         AddDeviceRequest => store.Kind == "btrfs"
-            ? $"a btrfs file system takes devices itself: 'btrfs device add DEVICE {store.Place}'." : $"a volume group takes devices itself: 'vgextend {store.Place[3..]} DEVICE'.",
+            ? $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {store.Place}'."
+                : $"add devices to the volume group directly: 'vgextend {store.Place[3..]} DEVICE'.",
         ListSnapshotsRequest => NoChains,
-        JournalRequest => "a domain on a host's own disk has no journal: each change is one step, which happened or did not.",
+        JournalRequest => "a domain on local storage has no journal: each change is a single atomic step.",
         GuardRequest => Alone("there is nothing to guard from other hosts"),
         ListLeasesRequest or CreateLeaseRequest or ShowLeasesRequest or RebuildLeasesRequest => Alone("it has no leases"),
-        ListGrantsRequest or AddGrantRequest or RemoveGrantRequest or AuthorityRequest => Alone("nobody on other machines is let in"),
-        _ => Alone("this needs a domain that hosts share"),
+        ListGrantsRequest or AddGrantRequest or RemoveGrantRequest or AuthorityRequest => Alone("it does not accept remote clients"),
+        _ => Alone("this operation requires a shared domain"),
     });
 
-    static string Alone(string what) => $"a domain on a host's own disk belongs to this host alone: {what}.";
+    static string Alone(string what) => $"a domain on local storage belongs to this host alone: {what}.";
 }

@@ -22,7 +22,10 @@ sealed class LocalSpace(ILocalStore store)
         if (Math.Max(writtenBytes, UnitBytes) > space.FreeBytes - space.ReserveBytes)
         {
             throw Refusal.NoSpace(
-                $"{what}: {SizeText.Format(Math.Max(writtenBytes, UnitBytes))} are needed, and {store.Place} has {SizeText.Format(space.FreeBytes)} free{(space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} are kept for running guests" : "")}. Delete volumes, or make it larger.");
+                $"{what}: {SizeText.Format(Math.Max(writtenBytes, UnitBytes))} needed, "
+                    + $"but {store.Place} has {SizeText.Format(space.FreeBytes)} free"
+                    + (space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} is reserved for running guests" : "")
+                    + ". Delete volumes, or enlarge it.");
         }
         if (promisedBytes > 0 && space.PromiseLimitBytes is { } limit && space.PromisedBytes + promisedBytes > limit)
         {

@@ -108,7 +108,7 @@ sealed class LocalStoragePool : IWorkingPool
         using var locked = locks.Take([volume.Uuid]);
         if (!force && await store.FindUserAsync(volume) is { } user)
         {
-            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by {user}. End that first.");
+            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by {user}. Stop that first.");
         }
         await store.DetachAsync(volume);
         return Describe(await RequireAsync(volume.Uuid));
@@ -155,7 +155,8 @@ sealed class LocalStoragePool : IWorkingPool
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    static Refusal NotMoved => Refusal.Unsupported("volumes of a host's own disks share blocks with others there, so they are copied and not moved: 'spm volume export', then 'spm volume import'.");
+    static Refusal NotMoved => Refusal.Unsupported("volumes on local storage share blocks with each other, "
+        + "so they can be copied but not moved: use 'spm volume export', then 'spm volume import'.");
 
     /// <summary>Of requests about a volume that is there.</summary>
     static string? VolumeOf(IPoolRequest request) => request switch
@@ -187,7 +188,7 @@ sealed class LocalStoragePool : IWorkingPool
         var volume = await FindAsync(change.Volume);
         if (change.ExpectedGeneration is not null)
         {
-            throw Refusal.Unsupported("volumes of a host's own disks have no generation: leave --generation out.");
+            throw Refusal.Unsupported("volumes on local storage have no generation: omit --generation.");
         }
         switch (change)
         {
@@ -210,7 +211,8 @@ sealed class LocalStoragePool : IWorkingPool
             case VolumeChange.Freeze or VolumeChange.Revert or VolumeChange.Squash:
                 throw Refusal.Unsupported(LocalReader.NoChains);
             default:
-                throw Refusal.Unsupported($"volumes of a host's own disks are not part of a chain, so there is nothing to {change.GetType().Name.ToLowerInvariant()}: each takes only what is its own, and gives it back when it is deleted.");
+                throw Refusal.Unsupported("volumes on local storage are not part of a chain, so there is nothing to "
+                    + $"{change.GetType().Name.ToLowerInvariant()}: each uses space only for its own data, and releases it when deleted.");
         }
     }
 
@@ -233,13 +235,15 @@ sealed class LocalStoragePool : IWorkingPool
     {
         if (to.Legality is not null || to.NextGeneration)
         {
-            throw Refusal.Unsupported("legality and generation are for domains that oVirt may use. Here a description can be set, and whether a volume begins anew with each activation (--reset).");
+            throw Refusal.Unsupported("legality and generation apply only to domains that oVirt can use. "
+                + "In this domain you can set the description, and whether a volume is reset on each activation (--reset).");
         }
         using var locked = locks.Take([volume.Uuid]);
         var notes = (await RequireAsync(volume.Uuid)).Notes;
         if (to.Resets == true && notes.Origin == Guid.Empty)
         {
-            throw Refusal.Conflict($"volume {LocalDescription.Called(notes)} was not made from a template, so there is nothing it could begin with anew.");
+            throw Refusal.Conflict(
+                $"volume {LocalDescription.Called(notes)} was not created from a template, so it cannot be reset to one.");
         }
         notes = notes with { Description = to.Description ?? notes.Description, Alias = to.Description is { } text ? DiskAlias.Of(text) ?? notes.Alias : notes.Alias, Resets = to.Resets ?? notes.Resets };
         RefuseBadAlias(notes);
@@ -254,7 +258,8 @@ sealed class LocalStoragePool : IWorkingPool
         var size = store.RoundSize(LocalDescription.RoundSize(LocalCreation.Checked(sizeBytes)));
         if (size < volume.Notes.SizeBytes && volume.Notes.Content == VolumeContent.Disk)
         {
-            throw Refusal.Invalid($"{SizeText.Format(sizeBytes)} are less than the {SizeText.Format(volume.Notes.SizeBytes)} of volume {LocalDescription.Called(volume.Notes)}: the end of its disk would be lost.");
+            throw Refusal.Invalid($"{SizeText.Format(sizeBytes)} is less than the {SizeText.Format(volume.Notes.SizeBytes)} of volume "
+                + $"{LocalDescription.Called(volume.Notes)}: the disk would be truncated.");
         }
         if (size != volume.Notes.SizeBytes)
         {
@@ -269,7 +274,8 @@ sealed class LocalStoragePool : IWorkingPool
     {
         if (asked.Wipe)
         {
-            throw Refusal.Unsupported("--wipe is not possible here: volumes share blocks, and what is overwritten lands elsewhere. Encrypt disks whose content must not outlive them.");
+            throw Refusal.Unsupported("--wipe is not supported in this domain: volumes share blocks, and overwrites go to new blocks. "
+                + "Encrypt disks whose content must be unrecoverable after deletion.");
         }
         return await RemoveAsync(await FindAsync(asked.Volume));
     }
@@ -283,7 +289,9 @@ sealed class LocalStoragePool : IWorkingPool
         await RefuseUsedAsync(volume);
         if ((await store.ListAsync()).Where(other => other.Notes.IsLinked && other.Notes.Origin == volume.Uuid).Select(other => LocalDescription.Called(other.Notes)).ToList() is { Count: > 0 } linked)
         {
-            throw Refusal.Conflict($"{LocalDescription.Called(volume.Notes)} is still read by {string.Join(", ", linked.Take(10))}{(linked.Count > 10 ? " …" : "")}, made with --now. 'spm volume collapse' makes a volume independent of its template.");
+            throw Refusal.Conflict($"{LocalDescription.Called(volume.Notes)} is still read by "
+                + $"{string.Join(", ", linked.Take(10))}{(linked.Count > 10 ? " …" : "")}, created with --now. "
+                + "'spm volume collapse' makes a volume independent of its template.");
         }
         await store.RemoveAsync(volume);
         return new DeleteVolumeReply(volume.Name, volume.OwnBytes ?? 0, 0, Alias: volume.Notes.Alias);
@@ -297,7 +305,7 @@ sealed class LocalStoragePool : IWorkingPool
         }
         if (await store.FindUserAsync(volume) is { } user)
         {
-            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by {user}. End that first.");
+            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by {user}. Stop that first.");
         }
     }
 
@@ -314,8 +322,11 @@ sealed class LocalStoragePool : IWorkingPool
 
     async Task<StoredVolume> DiskAsync(string reference, string done) => await FindAsync(reference) switch
     {
-        { IsThere: false } volume => throw Refusal.Conflict($"{LocalDescription.Called(volume.Notes)} is not {done}: it is not on this host. {(volume.Notes.IsTemplate ? "'spm template fetch' brings it here." : "'spm volume activate' makes it anew from its template.")}"),
-        { Notes.Content: VolumeContent.Tree } volume => throw Refusal.Unsupported($"{LocalDescription.Called(volume.Notes)} is not {done}: it is a tree of files, and no disk. 'spm volume activate --print path' says where they are; tar packs them."),
+        { IsThere: false } volume => throw Refusal.Conflict(
+            $"{LocalDescription.Called(volume.Notes)} cannot be {done}: it is not on this host. "
+            + (volume.Notes.IsTemplate ? "Fetch it with 'spm template fetch'." : "'spm volume activate' recreates it from its template.")),
+        { Notes.Content: VolumeContent.Tree } volume => throw Refusal.Unsupported($"{LocalDescription.Called(volume.Notes)} cannot be "
+            + $"{done}: it is a directory tree, not a disk. 'spm volume activate --print path' prints its location; archive it with tar."),
         var volume => volume,
     };
 
@@ -325,7 +336,8 @@ sealed class LocalStoragePool : IWorkingPool
         var former = await DiskAsync(reference, "compared");
         if (former.Uuid == volume.Uuid)
         {
-            throw Refusal.Invalid($"{LocalDescription.Called(volume.Notes)} does not differ from itself. --since names a former state: its template, or a volume that was made from it ('spm volume create --parent {volume.Name}').");
+            throw Refusal.Invalid($"{LocalDescription.Called(volume.Notes)} cannot be compared with itself. --since names an earlier "
+                + $"state: its template, or a volume created from it ('spm volume create --parent {volume.Name}').");
         }
         var kept = locks.Share([former.Uuid]);
         try
@@ -333,7 +345,8 @@ sealed class LocalStoragePool : IWorkingPool
             former = await RequireAsync(former.Uuid);
             var writer = former.Use switch { VolumeUse.Write => "active for writing", VolumeUse.None when await store.FindUserAsync(former) is { } user => $"in use by {user}", _ => null };
             return writer is null ? (former, kept)
-                : throw Refusal.Conflict($"{LocalDescription.Called(former.Notes)} is {writer}, so it is no former state that stays as it was. Deactivate it, or make a volume from it and name that: 'spm volume create --parent {former.Name}'.");
+                : throw Refusal.Conflict($"{LocalDescription.Called(former.Notes)} is {writer}, so it is not a stable earlier state. "
+                    + $"Deactivate it, or create a volume from it and specify that one: 'spm volume create --parent {former.Name}'.");
         }
         catch
         {
@@ -354,7 +367,7 @@ sealed class LocalStoragePool : IWorkingPool
         {
             VolumeSpec.RefuseBadAlias(alias, slot);
         }
-        ImageWork.RefuseOverfull(notes.Name, slot, "is not described so", same => same);
+        ImageWork.RefuseOverfull(notes.Name, slot, "cannot have this alias or description", same => same);
     }
 
     VolumeReply Describe(StoredVolume volume) => LocalDescription.Describe(volume, store.Uuid, ports.Host, ports.Templates.Shown);

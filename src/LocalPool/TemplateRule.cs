@@ -13,7 +13,8 @@ static class TemplateRule
 
     public static Refusal Refuse(StoredVolume template, string what) => new(
         RefusalCode.Conflict,
-        $"{LocalDescription.Called(template.Notes)} is a template, and templates are not {what}. 'spm volume create --parent {template.Name}' makes a volume from it; 'spm template forget {template.Name}' removes it.")
+        $"{LocalDescription.Called(template.Notes)} is a template, and templates cannot be {what}. "
+            + $"'spm volume create --parent {template.Name}' creates a volume from it; 'spm template forget {template.Name}' removes it.")
     {
         Reason = Reason,
     };

@@ -58,9 +58,12 @@ public sealed class AdoptionTests : IAsyncLifetime
         var before = Tool.Run("find", share.Beside("free"), share.Path, "-printf", "%p %i %n %m %s %T@\n", "-name", "use", "-prune");
 
         foreach (var (path, format, size, why) in ((string, string, long, string)[])[
-            ("free/good", "cow", 0, "whole path"), (share.Beside("free/../outside"), "cow", 0, "whole path"), (outside, "cow", 0, "below no directory"),
-            (share.Beside("free/link"), "cow", 0, "link"), (share.Beside("free/folder/outside"), "cow", 0, "link"), (share.Beside("free"), "cow", 0, "below no directory"),
-            (empty, "raw", 0, "empty"), (share.Beside("free/none"), "raw", 0, "not there"), (good, "raw", 0, "another format"), (good, "cow", 64 * MiB, "were asked for"),
+            ("free/good", "cow", 0, "absolute path"), (share.Beside("free/../outside"), "cow", 0, "absolute path"),
+            (outside, "cow", 0, "not under any directory"),
+            (share.Beside("free/link"), "cow", 0, "link"), (share.Beside("free/folder/outside"), "cow", 0, "link"),
+            (share.Beside("free"), "cow", 0, "not under any directory"),
+            (empty, "raw", 0, "empty"), (share.Beside("free/none"), "raw", 0, "does not exist"), (good, "raw", 0, "another image format"),
+            (good, "cow", 64 * MiB, "was requested"),
             (share.Beside("free/overlay"), "cow", 0, "backing file"),
         ])
         {

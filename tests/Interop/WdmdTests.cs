@@ -16,7 +16,8 @@ public sealed class WdmdTests
         await using var daemon = await WdmdDaemon.StartAsync();
         using var watchdog = Client(daemon);
         Assert.Null(watchdog.Prepare(Timing));
-        Assert.Contains("wdmd looks every 10 s", watchdog.Prepare(new LeaseTiming(TimeSpan.FromSeconds(1), Minute)), StringComparison.Ordinal);
+        Assert.Contains("wdmd checks every 10 s", watchdog.Prepare(new LeaseTiming(TimeSpan.FromSeconds(1), Minute)),
+            StringComparison.Ordinal);
         await DeviceIsLeftAsync(daemon);
         var half = watchdog.Prepare(new LeaseTiming(TimeSpan.FromSeconds(10), Minute / 2));
         if (daemon.OpensWhenAsked)
@@ -25,7 +26,7 @@ public sealed class WdmdTests
         }
         else
         {
-            Assert.Contains("up to 140 s after its last renewal; others take over after 110 s", half, StringComparison.Ordinal);
+            Assert.Contains("up to 140 s after its last renewal; other hosts take over after 110 s", half, StringComparison.Ordinal);
             Assert.Contains("8T + W", half, StringComparison.Ordinal);
         }
         Assert.False(watchdog.IsArmed);

@@ -106,7 +106,7 @@ public class LinkedVolumeTests
         await lab.SpmAsync($"template add {image} --format raw --alias image {Domain}");
         await lab.SpmAsync($"volume create web --parent image --now {Domain}");
         await lab.Host.DoAsync($"rm {Kept}.cache && mv {image} {image}.old && cp /tmp/raw {image}");
-        Assert.Contains("Bring the old one back", await lab.RefusedAsync($"volume activate web {Domain}"));
+        Assert.Contains("Restore the original image", await lab.RefusedAsync($"volume activate web {Domain}"));
 
         await lab.Host.DoAsync($"mv {image}.old {image}");
         await lab.SpmAsync($"volume collapse web {Domain}");

@@ -87,7 +87,8 @@ public class ThinBesideTests(SharedThin shared)
         await lab.SpmAsync($"domain adopt --pool-size 500M --yes {Domain}");
         await act();
 
-        Assert.Contains("with what is not the domain's: theirs", (await host.RunAsync($"{LabNode.Program} domain remove --yes {Domain}")).Excerpt);
+        Assert.Contains("with volumes that do not belong to the domain: theirs",
+            (await host.RunAsync($"{LabNode.Program} domain remove --yes {Domain}")).Excerpt);
         Assert.Equal(["theirs linear"], await lab.VolumesAsync("data"));
         Assert.Equal(before, await TheirsAsync(host));
         Assert.Equal(content, await lab.SumAsync("/dev/data/theirs"));

@@ -12,19 +12,19 @@ public class BtrfsDomainTests(BtrfsDisk disk)
     public async Task A_domain_is_made_on_btrfs_only_once_and_on_nothing_that_is_in_use()
     {
         var path = await disk.NewDomainAsync();
-        await RefusedAsync("has a domain already", path);
+        await RefusedAsync("already contains a domain", path);
         var elsewhere = Directory.CreateDirectory(disk.Outside($"{Guid.NewGuid():n}")).FullName;
-        await RefusedAsync("Give a directory on btrfs, or --device DEV", elsewhere);
+        await RefusedAsync("Specify a directory on btrfs, or use --device DEV", elsewhere);
         await RefusedAsync("does not exist", elsewhere + "/nothing");
         await RefusedAsync("is on the same disk as the domain", disk.Mount, homes: disk.Mount);
-        await RefusedAsync("give the whole path of a directory that exists", path + "2", homes: "homes");
+        await RefusedAsync("specify the absolute path of an existing directory", path + "2", homes: "homes");
 
         var device = Tool.Run("findmnt", "-n", "-o", "SOURCE", disk.Mount).Trim();
         await RefusedAsync("is in use on this host", elsewhere, device, wipe: true);
         var file = disk.Outside($"{Guid.NewGuid():n}");
         Tool.Run("truncate", "-s", "300M", file);
         Tool.Run("mkfs.ext4", "-q", file);
-        await RefusedAsync("--wipe overwrites it", elsewhere, file);
+        await RefusedAsync("--wipe overwrites them", elsewhere, file);
         File.WriteAllText(elsewhere + "/mine", "");
         await RefusedAsync("is not empty", elsewhere, file);
     }
@@ -35,7 +35,8 @@ public class BtrfsDomainTests(BtrfsDisk disk)
         var path = await disk.NewDomainAsync();
         await using (await BtrfsStore.OpenAsync(path, "http://127.0.0.1:7402", CancellationToken.None, disk.Kept))
         {
-            Assert.Contains("ask it with --url http://127.0.0.1:7402", (await Assert.ThrowsAsync<Refusal>(() => BtrfsStore.OpenAsync(path, null, CancellationToken.None, disk.Kept))).Message);
+            Assert.Contains("connect to it with --url http://127.0.0.1:7402",
+                (await Assert.ThrowsAsync<Refusal>(() => BtrfsStore.OpenAsync(path, null, CancellationToken.None, disk.Kept))).Message);
             Assert.Contains("Stop that one first", (await Assert.ThrowsAsync<Refusal>(() => BtrfsStore.OpenAsync(path, "http://127.0.0.1:7403", CancellationToken.None, disk.Kept))).Message);
             // As a container manager may do when it ends.
             Assert.NotEqual(0, Tool.Try("mount", "-o", "remount,ro", disk.Mount).Code);

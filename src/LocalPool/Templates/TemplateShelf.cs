@@ -12,7 +12,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
     {
         if (!Guid.TryParse(asked.Template, out var uuid) || uuid == Guid.Empty)
         {
-            throw Refusal.Invalid("'template' has to be a uuid that the caller chooses, so that a repeated request makes one template only.");
+            throw Refusal.Invalid("'template' must be a uuid chosen by the caller, so that a repeated request creates only one template.");
         }
         var from = sources.Check(new TemplateOrigin(asked.Uri, asked.Format, asked.AllowDevices));
         var notes = new VolumeNotes(uuid, from.Format == "tree" ? VolumeContent.Tree : VolumeContent.Disk, 0)
@@ -22,7 +22,8 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
         check(notes);
         if (await store.FindAsync(uuid) is { } there)
         {
-            return there.Notes.From == from ? there : throw Refusal.Conflict($"volume {uuid} exists already, and is something else. Choose another uuid.");
+            return there.Notes.From == from ? there
+                : throw Refusal.Conflict($"volume {uuid} already exists and is not this template. Choose another uuid.");
         }
         await store.RegisterAsync(notes);
         return await ThereAsync(uuid);

@@ -60,7 +60,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         var before = Count(-1);
         if (before == 0)
         {
-            throw new InvalidOperationException("A buffer was given back more often than it was taken: two owners of the same memory.");
+            throw new InvalidOperationException("A buffer was released more often than it was acquired: the same memory has two owners.");
         }
 
         if (before == 1 && (pool is null || !pool.TakeBack(this)))

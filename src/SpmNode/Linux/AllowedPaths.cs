@@ -16,17 +16,18 @@ internal sealed unsafe class AllowedPaths(string list)
     {
         if (!Path.IsPathRooted(file) || file.Split('/').Any(part => part is ".." or "."))
         {
-            throw Refusal.Invalid($"'{file}' is not adopted: give the whole path of the file, without '..'.");
+            throw Refusal.Invalid($"cannot adopt '{file}': specify the absolute path of the file, without '..'.");
         }
         var (folder, below) = Read().Select(one => (one, Path.GetRelativePath(one, file))).FirstOrDefault(one => one.Item2 != "." && !one.Item2.StartsWith("../", StringComparison.Ordinal) && one.Item2 != file);
         if (folder is null)
         {
-            throw Refusal.Conflict($"{file} is not adopted: it is below no directory that {list} names. Add one there, on the host that is SPM.");
+            throw Refusal.Conflict(
+                $"cannot adopt {file}: it is not under any directory listed in {list}. Add its directory to that list on the SPM host.");
         }
         var root = Libc.open(folder, Libc.O_PATH | Libc.O_CLOEXEC, 0);
         if (root < 0)
         {
-            throw Refusal.NotFound($"{file} is not adopted: {folder} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+            throw Refusal.NotFound($"cannot adopt {file}: {folder} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}.");
         }
         var opened = -1;
         try
@@ -35,11 +36,12 @@ internal sealed unsafe class AllowedPaths(string list)
             FileStatus status;
             if (Libc.statx(opened, "", Libc.AT_EMPTY_PATH, Libc.STATX_BASIC_STATS, &status) != 0 || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
             {
-                throw Refusal.Conflict($"{file} is not adopted: it is no regular file.");
+                throw Refusal.Conflict($"cannot adopt {file}: it is not a regular file.");
             }
             if (DomainOf($"/proc/self/fd/{opened}") is { } domain)
             {
-                throw Refusal.Conflict($"{file} is not adopted: it belongs to the storage domain in {domain}, which would lose it. 'spm volume create --from' copies a volume.");
+                throw Refusal.Conflict($"cannot adopt {file}: it belongs to the storage domain in {domain}, which would lose it. "
+                    + "Use 'spm volume create --from' to copy a volume.");
             }
             return Libc.linkat(Libc.AT_FDCWD, $"/proc/self/fd/{opened}", Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError();
         }
@@ -66,13 +68,13 @@ internal sealed unsafe class AllowedPaths(string list)
                 _ = Libc.close(at);
             }
             at = next >= 0 ? next : throw (errno is Errno.ENOENT or Errno.ENOTDIR
-                ? Refusal.NotFound($"{file} is not adopted: it is not there.")
-                : Refusal.Unavailable($"{file} is not adopted: {Errno.Text(errno)}."));
+                ? Refusal.NotFound($"cannot adopt {file}: it does not exist.")
+                : Refusal.Unavailable($"cannot adopt {file}: {Errno.Text(errno)}."));
             FileStatus status;
             if (Libc.statx(at, "", Libc.AT_EMPTY_PATH, Libc.STATX_TYPE, &status) != 0 || (status.Mode & Libc.S_IFMT) == Libc.S_IFLNK)
             {
                 _ = Libc.close(at);
-                throw Refusal.Conflict($"{file} is not adopted: it is a link, or there is one on the way. Give the path that it leads to.");
+                throw Refusal.Conflict($"cannot adopt {file}: it is a link, or its path contains one. Specify the resolved path.");
             }
         }
         return at;
@@ -99,6 +101,7 @@ internal sealed unsafe class AllowedPaths(string list)
         // Who may write it decides what the SPM takes.
         return status.User == 0 && (status.Mode & 0b000_010_010) == 0
             ? [.. File.ReadLines(list).Select(line => line.Trim()).Where(line => line.StartsWith('/')).Select(line => line.Length > 1 ? line.TrimEnd('/') : line)]
-            : throw Refusal.Conflict($"{list} is not believed: it must belong to root, and nobody else may write it ('chown root: {list}; chmod 644 {list}').");
+            : throw Refusal.Conflict(
+                $"{list} is not trusted: it must be owned by root and writable only by root ('chown root: {list}; chmod 644 {list}').");
     }
 }

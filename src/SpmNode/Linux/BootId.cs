@@ -17,11 +17,12 @@ public static class BootId
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"The boot id cannot be read from {path}: {problem.Message} Mount /proc; without it a reboot cannot be told from a restart.", problem);
+            throw new IOException($"The boot id cannot be read from {path}: {problem.Message} Mount /proc; "
+                + "without it a host reboot cannot be distinguished from a node restart.", problem);
         }
 
         return Guid.TryParse(text, out var id) && id != Guid.Empty
             ? id
-            : throw new IOException($"{path} holds '{Excerpt.Of(text)}', which is not a boot id. Mount the kernel's own /proc.");
+            : throw new IOException($"{path} contains '{Excerpt.Of(text)}', which is not a boot id. Mount the kernel's own /proc.");
     }
 }

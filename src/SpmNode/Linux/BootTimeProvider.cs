@@ -22,7 +22,8 @@ public sealed class BootTimeProvider : TimeProvider
         TimeSpec now;
         if (Libc.clock_gettime(clock, &now) != 0)
         {
-            throw new PlatformNotSupportedException("This kernel has no CLOCK_BOOTTIME. A lease cannot be kept safely here; Linux 2.6.39 or newer is needed.");
+            throw new PlatformNotSupportedException(
+                "This kernel has no CLOCK_BOOTTIME, so a lease cannot be held safely. Linux 2.6.39 or newer is required.");
         }
 
         return now.Seconds * 1_000_000_000 + now.Nanoseconds;

@@ -42,7 +42,9 @@ sealed class DBusConnection : IDisposable
         {
             connection.Dispose();
             throw failed is not SocketException ? failed
-                : new IOException(SocketPath(address) is ['/', ..] path && !File.Exists(path) ? $"{path} is not there: D-Bus does not run" : $"{address}: {failed.Message}", failed);
+                : new IOException(SocketPath(address) is ['/', ..] path && !File.Exists(path)
+                    ? $"{path} does not exist: D-Bus is not running"
+                    : $"{address}: {failed.Message}", failed);
         }
     }
 
@@ -88,7 +90,8 @@ sealed class DBusConnection : IDisposable
     }
 
     /// <summary>The first file descriptor of the last message, which is the answer after a call.</summary>
-    public SafeFileHandle TakeDescriptor() => attached.TryDequeue(out var first) ? first : throw new IOException("the answer has no file descriptor");
+    public SafeFileHandle TakeDescriptor() => attached.TryDequeue(out var first) ? first : throw new IOException(
+        "the reply has no file descriptor");
 
     async Task<DBusMessage> ReceiveAsync(CancellationToken stop)
     {
@@ -119,7 +122,8 @@ sealed class DBusConnection : IDisposable
         Close(attached);
         for (; count > 0; count--)
         {
-            attached.Enqueue(descriptors.TryDequeue(out var next) ? next : throw new IOException("a message came without the file descriptors it speaks of"));
+            attached.Enqueue(descriptors.TryDequeue(out var next) ? next : throw new IOException(
+                "a message arrived without the file descriptors it declares"));
         }
     }
 
@@ -140,7 +144,7 @@ sealed class DBusConnection : IDisposable
                 return key == "abstract" ? "\0" + path : path;
             }
         }
-        throw new IOException($"'{address}' is no address of a bus on this machine; unix:path=/run/dbus/system_bus_socket is usual");
+        throw new IOException($"'{address}' is not the address of a local bus; the usual one is unix:path=/run/dbus/system_bus_socket");
     }
 
     /// <summary>One line of the handshake.</summary>
@@ -162,7 +166,7 @@ sealed class DBusConnection : IDisposable
         }
         if (!answer.ToString().StartsWith(expected, StringComparison.Ordinal))
         {
-            throw new IOException($"the bus answers '{answer.ToString().TrimEnd()}' to '{line.TrimStart('\0')}'");
+            throw new IOException($"the bus replied '{answer.ToString().TrimEnd()}' to '{line.TrimStart('\0')}'");
         }
     }
 
@@ -177,7 +181,7 @@ sealed class DBusConnection : IDisposable
         }
         catch (SocketException failed)
         {
-            throw new IOException($"the connection to the bus is gone: {failed.Message}", failed);
+            throw new IOException($"the connection to the bus was lost: {failed.Message}", failed);
         }
     }
 
@@ -193,7 +197,7 @@ sealed class DBusConnection : IDisposable
         }
         catch (SocketException failed)
         {
-            throw new IOException($"the connection to the bus is gone: {failed.Message}", failed);
+            throw new IOException($"the connection to the bus was lost: {failed.Message}", failed);
         }
     }
 

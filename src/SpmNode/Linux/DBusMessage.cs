@@ -92,7 +92,7 @@ sealed record DBusMessage(byte Type, uint Serial)
         var fields = BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]);
         if (bytes[0] != 'l' || bytes[3] != 1 || body > MostBytes || fields > MostBytes || Aligned(FieldsAt + (int)fields, 8) + body > MostBytes)
         {
-            throw new IOException("what the bus sent is no D-Bus message of this machine's byte order, or a very long one");
+            throw new IOException("the bus sent data that is not a D-Bus message in this host's byte order, or is too long");
         }
         var bodyAt = Aligned(FieldsAt + (int)fields, 8);
         if (bytes.Length < bodyAt + body)
@@ -112,7 +112,7 @@ sealed record DBusMessage(byte Type, uint Serial)
         }
         catch (ArgumentOutOfRangeException)
         {
-            throw new IOException("a field in the header of a D-Bus message reaches beyond its end");
+            throw new IOException("a field extends past the end of a D-Bus message header");
         }
     }
 
@@ -125,7 +125,7 @@ sealed record DBusMessage(byte Type, uint Serial)
         var number = type == 'g' ? header.Slice(valueAt, 1)[0] : BinaryPrimitives.ReadUInt32LittleEndian(header.Slice(valueAt, 4));
         if (type is not ('o' or 's' or 'g' or 'u') || number > MostBytes && type != 'u')
         {
-            throw new IOException($"field {code} in the header of a D-Bus message is of a type that no field has");
+            throw new IOException($"field {code} in a D-Bus message header has an invalid type");
         }
         var text = type == 'u' ? "" : Encoding.UTF8.GetString(header.Slice(valueAt + lengthBytes, (int)number));
         at = valueAt + lengthBytes + (type == 'u' ? 0 : (int)number + 1);

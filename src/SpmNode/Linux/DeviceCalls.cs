@@ -38,7 +38,8 @@ internal static unsafe class DeviceCalls
     }
 
     public static IOException Failure(string device, DeviceRequest request, int errno) => errno == EndOfDevice
-        ? new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} ended early: the device became smaller. Check the LUN.")
+        ? new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} was incomplete: the device has shrunk. "
+            + "Check the LUN.")
         : new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} failed: {Errno.Text(errno)}. Check the paths to the storage and the kernel log.", errno);
 
     static int Read(int descriptor, DeviceRequest request, bool grows)

@@ -23,7 +23,8 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         }
         ILun? found = null;
         var identity = "";
-        var problem = candidates.Count == 0 ? "give its path with --device" : "no device this host was given carries its label";
+        var problem = candidates.Count == 0 ? "specify its path with --device"
+            : "none of the devices configured on this host carries its label";
         foreach (var path in candidates.Distinct().Where(path => Path.GetFullPath(path) != Path.GetFullPath(first)))
         {
             if (await OpenIfAsync(path, pv) is not { } device)
@@ -40,7 +41,8 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
             if (its != identity)
             {
                 // A path below a multipath device, or a copy of the LUN: writing to the wrong one of two loses data.
-                problem = $"{found.Path} and {path} both carry its label and are different devices: give exactly one of them with --device";
+                problem =
+                    $"{found.Path} and {path} both carry its label and are different devices: specify exactly one of them with --device";
                 found.Dispose();
                 return (null, problem);
             }
@@ -57,13 +59,14 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         var wanted = Path.GetFullPath(new LunByWwid().PathOf(path));
         if (!Paths().Any(one => Path.GetFullPath(one) == wanted))
         {
-            throw Refusal.Conflict($"{path} is not one of the devices this host was given. Start its node with --device {path}.");
+            throw Refusal.Conflict($"{path} is not one of the devices configured on this host. Start its node with --device {path}.");
         }
         foreach (var other in used.Keys.Append(first))
         {
             if (new DeviceStack().Overlap(wanted, other) is { } cycle)
             {
-                throw Refusal.Conflict($"{path} is not used: {cycle}. Volumes would lie over each other; nothing was written. Give a device of its own.");
+                throw Refusal.Conflict(
+                    $"cannot use {path}: {cycle}. Volumes would overlap; nothing was written. Specify a separate device.");
             }
         }
         DeviceOpening.RefuseUsed(wanted);

@@ -27,14 +27,15 @@ internal sealed record DeviceGeometry(bool IsBlockDevice, int SectorSize, long S
         {
             throw new ArgumentOutOfRangeException(
                 nameof(offsetBytes),
-                $"{verb} of {lengthBytes} bytes at {offsetBytes} of {device} is not made of whole sectors of {SectorSize} bytes. Nothing was done.");
+                $"{verb} of {lengthBytes} bytes at {offsetBytes} of {device} is not aligned to whole sectors of {SectorSize} bytes. "
+                    + "Nothing was done.");
         }
 
         if (offsetBytes > SizeBytes - lengthBytes)
         {
             throw new ArgumentOutOfRangeException(
                 nameof(offsetBytes),
-                $"{verb} of {lengthBytes} bytes at {offsetBytes} reaches past the end of {device} ({SizeBytes} bytes). Nothing was done.");
+                $"{verb} of {lengthBytes} bytes at {offsetBytes} extends past the end of {device} ({SizeBytes} bytes). Nothing was done.");
         }
     }
 }

@@ -175,7 +175,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     {
         if (device.ReadOnly)
         {
-            throw new InvalidOperationException($"{Name} was opened for reading only.");
+            throw new InvalidOperationException($"{Name} was opened read-only.");
         }
     }
 

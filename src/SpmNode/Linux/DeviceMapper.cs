@@ -49,7 +49,8 @@ sealed class DeviceMapper : IDeviceMapper
             catch (IOException)
             {
                 mapper.control.Dispose();
-                throw Refusal.Conflict($"another node on this machine maps volumes of domain {domain} ({path} is locked). Stop it, or start this one with --activation nbd.");
+                throw Refusal.Conflict($"another node on this host maps volumes of domain {domain} ({path} is locked). Stop it, "
+                    + "or start this one with --activation nbd.");
             }
         }
     }
@@ -63,7 +64,8 @@ sealed class DeviceMapper : IDeviceMapper
         var descriptor = Libc.open(Control, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
         if (descriptor < 0)
         {
-            throw Refusal.Unavailable($"{Control} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}. Load the kernel's module dm_mod and run as root, or start the node with --activation nbd.");
+            throw Refusal.Unavailable($"{Control} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}. "
+                + "Load the dm_mod kernel module and run as root, or start the node with --activation nbd.");
         }
         return new DeviceMapper(new DeviceHandle(descriptor));
     }
@@ -94,7 +96,7 @@ sealed class DeviceMapper : IDeviceMapper
     /// <returns>Null when there is no such map.</returns>
     public (string Name, string Table, string Status)? StatusOf(string uuid)
     {
-        var problem = $"map {uuid} cannot be looked at";
+        var problem = $"map {uuid} cannot be queried";
         return Ask(TableStatus, "", uuid, DeviceMapperMessage.StatusTable, problem) is { } table && DeviceMapperMessage.Targets(table) is [var made]
             && Ask(TableStatus, "", uuid, DeviceMapperMessage.NoFlush, problem) is { } status && DeviceMapperMessage.Targets(status) is [var now]
             ? (DeviceMapperMessage.State(table, []).Name, made.Parameters, now.Parameters)
@@ -102,7 +104,7 @@ sealed class DeviceMapper : IDeviceMapper
     }
 
     public void Create(string name, string uuid) =>
-        Require(Call(DevCreate, DeviceMapperMessage.Build(name, uuid, 0, 0, [], 0)).Errno, $"map {name} cannot be made");
+        Require(Call(DevCreate, DeviceMapperMessage.Build(name, uuid, 0, 0, [], 0)).Errno, $"map {name} cannot be created");
 
     public void Load(string uuid, IReadOnlyList<MapTarget> table, bool readOnly) =>
         Require(Call(TableLoad, DeviceMapperMessage.Build("", uuid, readOnly ? DeviceMapperMessage.ReadOnly : 0, 0, table, 0)).Errno, $"the table of map {uuid} cannot be loaded");
@@ -117,7 +119,7 @@ sealed class DeviceMapper : IDeviceMapper
     public InFlight InFlight(string number) =>
         File.ReadAllText($"/sys/dev/block/{number}/inflight").Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [var reads, var writes]
             ? new InFlight(long.Parse(reads, CultureInfo.InvariantCulture), long.Parse(writes, CultureInfo.InvariantCulture))
-            : throw new IOException($"what device {number} has in flight cannot be read.");
+            : throw new IOException($"the in-flight I/O count of device {number} cannot be read.");
 
     public bool Remove(string uuid)
     {
@@ -148,7 +150,7 @@ sealed class DeviceMapper : IDeviceMapper
 
     MapState? Find(string name, string uuid)
     {
-        if (Ask(TableStatus, name, uuid, DeviceMapperMessage.StatusTable, $"map {name}{uuid} cannot be looked at") is not { } answer)
+        if (Ask(TableStatus, name, uuid, DeviceMapperMessage.StatusTable, $"map {name}{uuid} cannot be queried") is not { } answer)
         {
             return null;
         }

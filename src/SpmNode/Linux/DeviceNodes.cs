@@ -50,13 +50,13 @@ internal static unsafe class DeviceNodes
         }
         if (map.Number.Split(':') is not [var major, var minor])
         {
-            throw new IOException($"'{map.Number}' is no device number.");
+            throw new IOException($"'{map.Number}' is not a device number.");
         }
         // Of a map that was removed behind our back: the number may be another device's by now.
         File.Delete(node);
         if (Libc.mknod(node, Libc.S_IFBLK | 0x180, Device(uint.Parse(major), uint.Parse(minor))) != 0)
         {
-            throw new IOException($"{node} cannot be made: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+            throw new IOException($"{node} cannot be created: {Errno.Text(Marshal.GetLastPInvokeError())}.");
         }
     }
 

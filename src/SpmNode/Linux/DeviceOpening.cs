@@ -10,7 +10,8 @@ internal static unsafe class DeviceOpening
     {
         if (string.IsNullOrEmpty(path) || path.Contains('\0'))
         {
-            throw new DeviceRefusedException(DeviceProblem.NotFound, "No device was named. Give the path of a block device or an image file.");
+            throw new DeviceRefusedException(DeviceProblem.NotFound,
+                "No device was specified. Specify the path of a block device or an image file.");
         }
 
         if (sectorSize is not (null or 512 or 4096))
@@ -21,7 +22,8 @@ internal static unsafe class DeviceOpening
         // Through one path its failure is the LUN's, and the multipath device on top has a cache of its own to write back.
         if (!readOnly && new DeviceStack().MultipathOver(path) is { } multipath)
         {
-            throw new DeviceRefusedException(DeviceProblem.PathOfMultipath, $"{path} is one path of the multipath device {multipath}. Give that one: it goes on when a path fails.");
+            throw new DeviceRefusedException(DeviceProblem.PathOfMultipath,
+                $"{path} is one path of the multipath device {multipath}. Specify that device instead: it survives a path failure.");
         }
 
         var handle = OpenHandle(path, readOnly);
@@ -32,7 +34,8 @@ internal static unsafe class DeviceOpening
             {
                 throw new DeviceRefusedException(
                     DeviceProblem.TooSmall,
-                    $"{path} has {geometry.SizeBytes} bytes, at least {Math.Max(minimumBytes, geometry.SectorSize)} are needed. Use a larger device, or enlarge the file with truncate.");
+                    $"{path} has {geometry.SizeBytes} bytes, but at least {Math.Max(minimumBytes, geometry.SectorSize)} are required. "
+                        + "Use a larger device, or enlarge the file with truncate.");
             }
 
             ProbeDirectRead(handle, path, geometry);
@@ -71,7 +74,8 @@ internal static unsafe class DeviceOpening
                         DeviceProblem.NoPermission,
                         $"{path} cannot be opened for {(readOnly ? "reading" : "reading and writing")}: {Errno.Text(errno)}. Run as root or as a member of the device's group.");
                 case var errno:
-                    throw new DeviceRefusedException(DeviceProblem.Failed, $"{path} cannot be opened: {Errno.Text(errno)}. Look into the kernel log for this device.");
+                    throw new DeviceRefusedException(DeviceProblem.Failed,
+                        $"{path} cannot be opened: {Errno.Text(errno)}. Check the kernel log for this device.");
             }
         }
     }
@@ -107,7 +111,8 @@ internal static unsafe class DeviceOpening
         }
         if (isUsed)
         {
-            throw Refusal.Conflict($"{path} is in use on this host: 'lsblk {path}' says for what. Nothing was done. Give a LUN that nothing uses.");
+            throw Refusal.Conflict(
+                $"{path} is in use on this host: 'lsblk {path}' shows what uses it. Nothing was done. Specify an unused LUN.");
         }
     }
 
@@ -135,7 +140,8 @@ internal static unsafe class DeviceOpening
     {
         if ((status.Mode & Libc.S_IFMT) is not (Libc.S_IFBLK or Libc.S_IFREG))
         {
-            throw new DeviceRefusedException(DeviceProblem.NotADevice, $"{path} is neither a block device nor a regular file. Give the LUN itself, such as /dev/mapper/<wwid>.");
+            throw new DeviceRefusedException(DeviceProblem.NotADevice,
+                $"{path} is neither a block device nor a regular file. Specify the LUN itself, such as /dev/mapper/<wwid>.");
         }
     }
 
@@ -159,14 +165,15 @@ internal static unsafe class DeviceOpening
         ulong size;
         if (Libc.ioctl(handle.Descriptor, Libc.BLKSSZGET, &sector) != 0 || Libc.ioctl(handle.Descriptor, Libc.BLKGETSIZE64, &size) != 0)
         {
-            throw Failed(path, "asking for its size", Marshal.GetLastPInvokeError());
+            throw Failed(path, "querying its size", Marshal.GetLastPInvokeError());
         }
 
         if (sector is not (512 or 4096) || (sectorSize ?? sector) != sector)
         {
             throw new DeviceRefusedException(
                 DeviceProblem.SectorSize,
-                $"{path} has sectors of {sector} bytes{(sectorSize is { } asked ? $", not {asked}" : "")}; {(sector is 512 or 4096 ? "leave the sector size out" : "only 512 and 4096 are supported, use another LUN")}.");
+                $"{path} has sectors of {sector} bytes{(sectorSize is { } asked ? $", not {asked}" : "")}; "
+                    + $"{(sector is 512 or 4096 ? "omit the sector size" : "only 512 and 4096 are supported, use another LUN")}.");
         }
 
         return new DeviceGeometry(true, sector, (long)size / sector * sector, ZeroIsFast: HasWriteZeroes(status))
@@ -230,9 +237,11 @@ internal static unsafe class DeviceOpening
             throw errno switch
             {
                 Errno.EINVAL when sector == 512 => new DeviceRefusedException(
-                    DeviceProblem.SectorSize, $"{path} refuses direct reads of 512 bytes: the storage below has larger sectors. Use a sector size of 4096."),
+                    DeviceProblem.SectorSize,
+                        $"{path} rejects direct reads of 512 bytes: the underlying storage has larger sectors. Use a sector size of 4096."),
                 Errno.EINVAL => NoDirectIo(path),
-                0 => new DeviceRefusedException(DeviceProblem.Failed, $"{path} gave {count} of {sector} bytes at {offset}: it is smaller than it says. Check the LUN."),
+                0 => new DeviceRefusedException(DeviceProblem.Failed,
+                    $"{path} returned {count} of {sector} bytes at {offset}: it is smaller than its reported size. Check the LUN."),
                 _ => Failed(path, $"reading {sector} bytes at {offset}", errno),
             };
         }

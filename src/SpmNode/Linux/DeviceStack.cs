@@ -19,10 +19,10 @@ sealed class DeviceStack(string sysfs = "/sys")
         {
             return null;
         }
-        return mine.Any(layer => layer.Identity == its[0].Identity) ? $"it lies on {other}, a device of this domain"
-            : its.Any(layer => layer.Identity == mine[0].Identity) ? $"{other}, a device of this domain, lies on it"
+        return mine.Any(layer => layer.Identity == its[0].Identity) ? $"it is stacked on {other}, a device of this domain"
+            : its.Any(layer => layer.Identity == mine[0].Identity) ? $"{other}, a device of this domain, is stacked on it"
             // Partitions of one disk are apart; loop devices over one file are wherever each was told to be.
-            : mine.Any(layer => layer.IsFile && its.Contains(layer)) ? $"it lies on the same file as {other}, a device of this domain"
+            : mine.Any(layer => layer.IsFile && its.Contains(layer)) ? $"it is backed by the same file as {other}, a device of this domain"
             : null;
     }
 

@@ -62,7 +62,8 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                     var (options, identity) = file.Support();
                     hasPretimeout = (options & Libc.WDIOF_PRETIMEOUT) != 0;
                     problem = (options & Needed) != Needed
-                        ? $"{file.Path} ({identity}) cannot do what is needed: set its timeout, be fed, be closed without a reset (its options are 0x{options:x})"
+                        ? $"{file.Path} ({identity}) lacks a required feature: setting the timeout, keepalive, "
+                            + $"or closing without a reset (its options are 0x{options:x})"
                         : Fit(timing, identity);
                 }
                 catch (IOException failed)
@@ -97,7 +98,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                     fedUntil = expiresAt;
                     if (file.SetTimeout(timeout) is var taken && taken > timeout)
                     {
-                        return $"{file.Path} takes {taken.TotalSeconds:0} s now, {timeout.TotalSeconds:0} s at start";
+                        return $"{file.Path} now has a timeout of {taken.TotalSeconds:0} s; it was {timeout.TotalSeconds:0} s at startup";
                     }
                     SetPretimeout();
                 }
@@ -130,7 +131,8 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
             }
             catch (IOException failed)
             {
-                log.Fail($"the watchdog could not be disarmed and resets this machine within {timeout.TotalSeconds:0} s: {failed.Message}");
+                log.Fail(
+                    $"the watchdog could not be disarmed and will reset this host within {timeout.TotalSeconds:0} s: {failed.Message}");
             }
         }
     }
@@ -146,22 +148,26 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
 
     /// <summary>A node opens the device at its start and lets go of it after each term: either would reset the machine with all its guests.</summary>
     string? WhyNeverOpened() => file.IsUnstoppable
-        ? $"{file.Path} cannot be stopped once it was opened (nowayout): this host would be reset after each start of the node and whenever it is SPM no longer. "
-            + "Load the device's driver with nowayout=0 (options DRIVER nowayout=0 in /etc/modprobe.d), or choose another --watchdog"
+        ? $"{file.Path} cannot be stopped once it is opened (nowayout): this host would be reset after each start of the node and whenever "
+            + "it leaves the SPM role. Load the device's driver with nowayout=0 (options DRIVER nowayout=0 in /etc/modprobe.d), "
+            + "or choose another --watchdog"
         : null;
 
     string? Fit(LeaseTiming timing, string identity)
     {
         if (timing.WatchdogTimeout < TimeSpan.FromSeconds(2))
         {
-            return $"{file.Path} ({identity}) is of no use to a pool whose watchdog timeout W is {timing.WatchdogTimeout.TotalSeconds:0} s: others take over {timing.HostDead.TotalSeconds:0} s after "
-                + $"this host's last renewal, before it would be reset. Make the pool with a --watchdog-timeout, or start with --watchdog none.\n{timing.Explain()}";
+            return $"{file.Path} ({identity}) cannot protect a pool whose watchdog timeout W is {timing.WatchdogTimeout.TotalSeconds:0} s: "
+                + $"other hosts take over {timing.HostDead.TotalSeconds:0} s after this host's last renewal, before it would be reset. "
+                + $"Create the pool with a --watchdog-timeout, or start with --watchdog none.\n{timing.Explain()}";
         }
         timeout = file.SetTimeout(timing.WatchdogTimeout);
         if (timeout > timing.WatchdogTimeout || timeout < TimeSpan.FromSeconds(2))
         {
-            return $"{file.Path} ({identity}) takes {timeout.TotalSeconds:0} s when asked for {timing.WatchdogTimeout.TotalSeconds:0}: this host would be reset up to {(timing.Expiry + timeout).TotalSeconds:0} s "
-                + $"after its last renewal, others take over after {timing.HostDead.TotalSeconds:0} s. Use another device, or a pool with a larger --watchdog-timeout.\n{timing.Explain()}";
+            return $"{file.Path} ({identity}) sets a timeout of {timeout.TotalSeconds:0} s when {timing.WatchdogTimeout.TotalSeconds:0} s "
+                + $"is requested: this host would be reset up to {(timing.Expiry + timeout).TotalSeconds:0} s after its last renewal, "
+                + $"but other hosts take over after {timing.HostDead.TotalSeconds:0} s. Use another device, "
+                + $"or a pool with a larger --watchdog-timeout.\n{timing.Explain()}";
         }
         return null;
     }
@@ -180,7 +186,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         catch (IOException failed)
         {
             hasPretimeout = false;
-            log.Say($"the watchdog fires without saying so before: {failed.Message}");
+            log.Say($"the watchdog will fire without a pretimeout warning: {failed.Message}");
         }
     }
 

@@ -165,7 +165,8 @@ public sealed class DirectBlockDevice : IDisposable
                     case var errno:
                         throw new IOException(
                             $"Bytes {offsetBytes} to {offsetBytes + lengthBytes - 1} of {Path} cannot be locked: {Errno.Text(errno)}. "
-                            + "Without the lock two nodes of this machine could use one host id; use a block device or a local file system.");
+                                + "Without the lock two nodes on this host could use the same host id; "
+                                + "use a block device or a local file system.");
                 }
             }
 

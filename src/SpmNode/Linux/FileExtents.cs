@@ -35,7 +35,7 @@ static unsafe class FileExtents
             {
                 if (Libc.ioctl((int)file.DangerousGetHandle(), FS_IOC_FIEMAP, bytes) != 0)
                 {
-                    throw new IOException($"{path}: where its data are cannot be read: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+                    throw new IOException($"{path}: its data extents cannot be read: {Errno.Text(Marshal.GetLastPInvokeError())}.");
                 }
             }
             var count = (int)BinaryPrimitives.ReadUInt32LittleEndian(buffer.AsSpan(20));

@@ -29,7 +29,7 @@ sealed class HoldGuard : IDisposable
     /// a table that its node had loaded and not made live: nobody knows any more whether that still holds.</summary>
     const string Script = $$"""
         for tool in flock "$5"; do
-            command -v "$tool" >/dev/null || { echo "$tool is not there"; exit 1; }
+            command -v "$tool" >/dev/null || { echo "$tool not found"; exit 1; }
         done
         echo {{IsReady}}
         exec >/dev/null 2>&1
@@ -142,7 +142,7 @@ sealed class HoldGuard : IDisposable
             shell.Dispose();
             shell = next;
             missing = null;
-            log.Warn("the guard that ends what waits behind the ends of volumes when this node cannot had been killed; another one watches now.");
+            log.Warn("the guard process, which releases held writes if this node cannot, was killed; a new one has been started.");
         }
         catch (Refusal refused) when (refused.Message == missing)
         {
@@ -159,7 +159,7 @@ sealed class HoldGuard : IDisposable
         try
         {
             var shell = Process.Start(new ProcessStartInfo("setsid", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
-            return shell.StandardOutput.ReadLine() is var said && said == IsReady ? shell : throw Refused(said ?? "no bash");
+            return shell.StandardOutput.ReadLine() is var said && said == IsReady ? shell : throw Refused(said ?? "bash not found");
         }
         catch (Win32Exception failed)
         {
@@ -168,7 +168,8 @@ sealed class HoldGuard : IDisposable
     }
 
     static Refusal Refused(string why) => Refusal.Unavailable(
-        $"the guard that ends what waits behind the ends of volumes when this node cannot is not started ({why}): install bash, util-linux (setsid, flock) and dmsetup, or leave out --tail.");
+        $"cannot start the guard process, which releases held writes if this node cannot ({why}): install bash, util-linux (setsid, "
+            + "flock) and dmsetup, or omit --tail.");
 
     static string Seconds(TimeSpan time) => time.TotalSeconds.ToString(CultureInfo.InvariantCulture);
 }

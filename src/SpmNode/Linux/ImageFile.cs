@@ -59,7 +59,8 @@ public sealed class ImageFile : IImageFile
         for (var done = 0; done < buffer.Length;)
         {
             var count = RandomAccess.Read(handle, buffer.Span[done..], offsetBytes + done);
-            done += count > 0 ? count : throw new IOException($"{path} became shorter while it was read: {buffer.Length - done} bytes at {offsetBytes + done} are gone.");
+            done += count > 0 ? count : throw new IOException(
+                $"{path} was truncated while being read: {buffer.Length - done} bytes at {offsetBytes + done} are missing.");
         }
         return ValueTask.CompletedTask;
     }

@@ -20,7 +20,8 @@ public sealed unsafe class KillTimer : IKillTimer, IDisposable
         if (Libc.timer_create(Libc.CLOCK_BOOTTIME, &how, &made) != 0)
         {
             throw new PlatformNotSupportedException(
-                $"timer_create on CLOCK_BOOTTIME failed with errno {Marshal.GetLastPInvokeError()}. Without it a stopped SPM is not killed at its deadline; switch it off with \"killTimer\": false to run all the same.");
+                $"timer_create on CLOCK_BOOTTIME failed with errno {Marshal.GetLastPInvokeError()}. "
+                    + "Without the timer a stopped SPM is not killed at its deadline; set \"killTimer\": false to run without it.");
         }
         timer = made;
     }
@@ -40,7 +41,8 @@ public sealed unsafe class KillTimer : IKillTimer, IDisposable
     {
         if (Libc.timer_settime(timer, Libc.TIMER_ABSTIME, &setting, null) != 0)
         {
-            throw new InvalidOperationException($"timer_settime failed with errno {Marshal.GetLastPInvokeError()}: a timer that was made is valid until it is deleted.");
+            throw new InvalidOperationException(
+                $"timer_settime failed with errno {Marshal.GetLastPInvokeError()}: a timer should be valid until it is deleted.");
         }
     }
 }

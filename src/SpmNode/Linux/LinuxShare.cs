@@ -77,15 +77,18 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return true;
     });
 
-    public Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false) => ChangeAsync(path, $"{At(path)} cannot be made", () =>
+    public Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
         using var file = System.IO.File.OpenHandle(At(path), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.SetLength(file, sizeBytes);
         if (isWhole && sizeBytes > 0 && Libc.fallocate((int)file.DangerousGetHandle(), 0, 0, sizeBytes) != 0 && Marshal.GetLastPInvokeError() is var errno)
         {
-            throw errno is Errno.ENOSPC or Errno.EDQUOT ? Refusal.NoSpace($"the file system of {Path} has no {SizeText.Format(sizeBytes)} left. Delete volumes, or make it larger.")
-                : errno is Errno.EOPNOTSUPP ? Refusal.Unsupported($"the file system of {Path} cannot set space aside. Leave --preallocate out.")
-                : new IOException($"{At(path)} cannot be given its space: {Errno.Text(errno)}.");
+            throw errno is Errno.ENOSPC or Errno.EDQUOT
+                ? Refusal.NoSpace($"the file system of {Path} has less than {SizeText.Format(sizeBytes)} free. Delete volumes, "
+                    + "or enlarge it.")
+                : errno is Errno.EOPNOTSUPP
+                    ? Refusal.Unsupported($"the file system of {Path} does not support preallocation. Omit --preallocate.")
+                : new IOException($"cannot allocate space for {At(path)}: {Errno.Text(errno)}.");
         }
         Finish(path, FileMode660);
         RandomAccess.FlushToDisk(file);
@@ -117,12 +120,13 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return wanted == mode || Libc.chmod($"/proc/self/fd/{descriptor}", wanted) == 0;
     });
 
-    public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be made", () =>
+    public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
         // F1: never with what is above it. That may be the folder of an epoch that is over, which must not come back.
         if (Libc.mkdir(At(path), 0b111_111_101) != 0)
         {
-            return Marshal.GetLastPInvokeError() is Errno.EEXIST ? false : throw Failed(Marshal.GetLastPInvokeError(), $"{At(path)} cannot be made");
+            return Marshal.GetLastPInvokeError() is Errno.EEXIST ? false : throw Failed(Marshal.GetLastPInvokeError(),
+                $"{At(path)} cannot be created");
         }
         Finish(path, FolderMode);
         Flush(System.IO.Path.GetDirectoryName(At(path))!);
@@ -145,7 +149,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     });
 
     public Task<MoveOutcome> LinkAsync(string from, string to) => threads.RunAsync(() =>
-        Libc.link(At(from), At(to)) == 0 ? MoveOutcome.Done : OutcomeOf(Marshal.GetLastPInvokeError(), $"{At(to)} cannot be made a name of {At(from)}"));
+        Libc.link(At(from), At(to)) == 0 ? MoveOutcome.Done : OutcomeOf(Marshal.GetLastPInvokeError(),
+            $"{At(to)} cannot be created as a hard link to {At(from)}"));
 
     public Task AdoptAsync(string outside, string to) => threads.RunAsync(() =>
     {
@@ -153,12 +158,14 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return errno switch
         {
             0 => true,
-            Errno.EXDEV => throw Refusal.Conflict($"{outside} is not adopted: it is on another file system than {Path}. 'spm volume import' copies it."),
-            _ => throw Failed(errno, $"{outside} is not adopted"),
+            Errno.EXDEV => throw Refusal.Conflict(
+                $"cannot adopt {outside}: it is not on the same file system as {Path}. Use 'spm volume import' to copy it."),
+            _ => throw Failed(errno, $"cannot adopt {outside}"),
         };
     });
 
-    public Task ForgetAsync(string outside, string taken) => ChangeAsync(outside, $"the volume is there, but {outside}, the file's old name, was not removed; remove it by hand", () =>
+    public Task ForgetAsync(string outside, string taken) => ChangeAsync(outside,
+        $"the volume was created, but the file's old name {outside} was not removed; remove it manually", () =>
     {
         if (StatusOf(outside) is { } old && StatusOf(At(taken)) is { } now && old.Inode == now.Inode && outside != At(taken))
         {
@@ -214,7 +221,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
         catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"{Path}: how much space there is cannot be read: {gone.Message}", gone);
+            throw new IOException($"{Path}: the free space cannot be determined: {gone.Message}", gone);
         }
     });
 
@@ -279,7 +286,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
             if (StatusOf(At(path)) is { } status && (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
             {
                 // A link may lead out of the domain, and whoever opens a pipe waits.
-                throw new IOException($"{At(path)} is no regular file.");
+                throw new IOException($"{At(path)} is not a regular file.");
             }
             using var file = ImageFile.OpenUnlocked(At(path));
             var bytes = new byte[Math.Min(RandomAccess.GetLength(file), IShare.LongestText)];
@@ -319,7 +326,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
             return status;
         }
         var errno = Marshal.GetLastPInvokeError();
-        return errno is Errno.ENOENT or Errno.ENOTDIR or Errno.ESTALE ? null : throw new IOException($"{path} cannot be looked at: {Errno.Text(errno)}.", errno);
+        return errno is Errno.ENOENT or Errno.ENOTDIR or Errno.ESTALE ? null : throw new IOException(
+            $"{path} cannot be examined: {Errno.Text(errno)}.", errno);
     }
 
     static MoveOutcome OutcomeOf(int errno, string what) => errno switch
@@ -332,8 +340,9 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     /// <returns>A refusal where nothing can have happened; otherwise nobody knows.</returns>
     static Exception Failed(int errno, string what) => errno switch
     {
-        Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or make the file system larger."),
-        Errno.EROFS or Errno.EACCES or Errno.EPERM => Refusal.Unavailable($"{what}: {Errno.Text(errno)}. Mount it for writing, for the user that this program runs as."),
+        Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or enlarge the file system."),
+        Errno.EROFS or Errno.EACCES or Errno.EPERM => Refusal.Unavailable(
+            $"{what}: {Errno.Text(errno)}. Mount it read-write, with write access for the user that this program runs as."),
         _ => new IOException($"{what}: {Errno.Text(errno)}.", errno),
     };
 
@@ -356,7 +365,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         _ = Libc.close(descriptor);
         if (failed is not (0 or Errno.EINVAL or Errno.ESTALE))
         {
-            throw new IOException($"{folder} cannot be made durable: {Errno.Text(failed)}.", failed);
+            throw new IOException($"{folder} cannot be synced to disk: {Errno.Text(failed)}.", failed);
         }
     }
 }

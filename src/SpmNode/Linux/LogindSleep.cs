@@ -43,7 +43,7 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            throw new IOException($"no answer within {AnswerLimit.TotalSeconds:0} s");
+            throw new IOException($"no response within {AnswerLimit.TotalSeconds:0} s");
         }
     }
 
@@ -56,7 +56,7 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
             var inhibit = new DBusMessage(DBusMessage.Call, 0)
             {
                 Destination = Name, Path = Path, Interface = Manager, Member = "Inhibit",
-                Signature = "ssss", Body = DBusMessage.Strings("sleep", who, "hands its role as storage pool manager over", "delay"),
+                Signature = "ssss", Body = DBusMessage.Strings("sleep", who, "handing over the storage pool manager role", "delay"),
             };
             await LimitedAsync(limit => connection.CallAsync(inhibit, limit), stop);
             held?.Dispose();

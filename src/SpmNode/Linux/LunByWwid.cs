@@ -33,9 +33,11 @@ sealed class LunByWwid(string sysfs = "/sys")
         {
             [var only] => only,
             [] => throw Refusal.NotFound(
-                $"no device of this host has the WWID '{given[Prefix.Length..]}'. Check that the LUN is mapped to this host and logged in (multipath -ll, iscsiadm -m session)."),
+                $"no device on this host has the WWID '{given[Prefix.Length..]}'. Check that the LUN is mapped to this host and logged in "
+                    + "(multipath -ll, iscsiadm -m session)."),
             _ => throw Refusal.Conflict(
-                $"{string.Join(" and ", paths)} are paths of the LUN '{given[Prefix.Length..]}', and no multipath device joins them. Start multipathd, or name one of them if it shall be used alone."),
+                $"{string.Join(" and ", paths)} are paths to the LUN '{given[Prefix.Length..]}', but no multipath device combines them. "
+                    + "Start multipathd, or specify one path to use it alone."),
         };
     }
 

@@ -19,11 +19,13 @@ sealed class LvmFolder(string root)
     {
         if (!Directory.Exists(Folder))
         {
-            throw Refusal.NotFound($"{Folder} is not there: no lvm2 on this host that could open a LUN. Nothing is to be done, or --root is wrong.");
+            throw Refusal.NotFound($"{Folder} does not exist: this host has no lvm2 that could open a LUN. "
+                + "Either nothing needs to be done, or --root is wrong.");
         }
         if (File.Exists(Local) && (File.GetAttributes(Local) & FileAttributes.ReparsePoint) != 0)
         {
-            throw Refusal.Conflict($"{Local} is a link; it is not followed and not replaced. Change what it names with the tool that made it.");
+            throw Refusal.Conflict(
+                $"{Local} is a link; it is neither followed nor replaced. Change its target file with the tool that created it.");
         }
         return new HostFiles(Bytes(Path.Combine(Folder, "lvm.conf")), Bytes(Local), Bytes(Path.Combine(Folder, "devices/system.devices")));
     }

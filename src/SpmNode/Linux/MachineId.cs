@@ -36,7 +36,8 @@ public static class MachineId
         if (File.Exists(own) && new FileInfo(own).Length > 0)
         {
             return TryRead(own)
-                ?? throw new IOException($"{own} does not hold a machine id (32 hexadecimal digits). Restore it, or remove it while no node runs here.");
+                ?? throw new IOException($"{own} does not contain a machine id (32 hexadecimal digits). Restore it, "
+                    + "or remove it while no node is running here.");
         }
 
         return Create(own);
@@ -59,12 +60,13 @@ public static class MachineId
             File.Delete(draft);
             if (!linked && !File.Exists(path))
             {
-                throw new IOException("the file cannot be put in its place.");
+                throw new IOException("the file cannot be moved into place.");
             }
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"This system has no /etc/machine-id, and none can be kept in {path}: {problem.Message} Run systemd-machine-id-setup, or make the directory writable.", problem);
+            throw new IOException($"This system has no /etc/machine-id, and an id cannot be stored in {path}: "
+                + $"{problem.Message} Run systemd-machine-id-setup, or make the directory writable.", problem);
         }
 
         return TryRead(path) ?? throw new IOException($"{path} was written but does not read back as a machine id. Remove it and start again.");

@@ -27,7 +27,7 @@ sealed class MultipathDaemon(TimeProvider clock, string socket = MultipathDaemon
         }
         catch (Exception failed) when (failed is SocketException or IOException || (failed is OperationCanceledException && !stop.IsCancellationRequested))
         {
-            return new QueueLimit.Unknown($"multipathd does not answer: {failed.Message}");
+            return new QueueLimit.Unknown($"multipathd does not respond: {failed.Message}");
         }
     }
 
@@ -46,7 +46,7 @@ sealed class MultipathDaemon(TimeProvider clock, string socket = MultipathDaemon
         var length = BinaryPrimitives.ReadUInt64LittleEndian(header);
         if (length > LongestAnswer)
         {
-            throw new IOException($"an answer of {length} bytes");
+            throw new IOException($"a reply of {length} bytes");
         }
         var answer = new byte[length];
         await stream.ReadExactlyAsync(answer, stop);

@@ -23,7 +23,8 @@ static class OvirtLocalLock
         }
         catch (IOException held) when (held is not (FileNotFoundException or DirectoryNotFoundException))
         {
-            throw Refusal.Conflict($"{domain}: oVirt leads this domain on this host: it holds a lock on {DomainFiles.Ids}. Put the host into maintenance there first.");
+            throw Refusal.Conflict($"{domain}: oVirt manages this domain on this host: it holds a lock on {DomainFiles.Ids}. "
+                + "Put the host into maintenance in oVirt first.");
         }
     }
 

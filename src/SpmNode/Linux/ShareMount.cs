@@ -42,7 +42,8 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
             .FirstOrDefault(point => IsBelow(directory, point) && !mounts.Exists(mount => mount.Point == point));
         if (missing is not null)
         {
-            throw Refusal.Unavailable($"{directory}: /etc/fstab names a file system for {missing}, and it is not mounted: the domain would lie on the disk below it. 'mount {missing}', then try again.");
+            throw Refusal.Unavailable($"{directory}: /etc/fstab lists a file system for {missing}, but it is not mounted: "
+                + $"the domain would be stored on the underlying disk. Run 'mount {missing}', then try again.");
         }
         return mounts.Where(mount => IsBelow(directory, mount.Point)).Select((mount, at) => (mount, at)).OrderBy(one => one.mount.Point.Length).ThenBy(one => one.at).Select(one => one.mount).LastOrDefault()
             ?? throw Refusal.Unavailable($"{directory}: the kernel lists no mount that contains it. "
@@ -53,12 +54,16 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     /// <returns>Null when locks are for all hosts, or no other host can come.</returns>
     public string? WhyNotShared() =>
         Local.Contains(FileSystem) ? null
-        : !IsNfs ? $"it is on {FileSystem}, of which it is not known whether a lock of one host keeps the others out"
-        : Options.Any(option => option is "nolock" || (option.StartsWith("local_lock=", StringComparison.Ordinal) && option != "local_lock=none")) ? "it is mounted so that locks count on this host only (nolock, local_lock)"
-        : Options.Contains("recover_lost_locks") ? $"this host takes locks back that it had lost ({LostLocks}), and writes late"
+        : !IsNfs ? $"it is on {FileSystem}, whose locks are not known to exclude other hosts"
+        : Options.Any(option => option is "nolock"
+            || (option.StartsWith("local_lock=", StringComparison.Ordinal) && option != "local_lock=none"))
+            ? "it is mounted with locks that apply to this host only (nolock, local_lock)"
+        : Options.Contains("recover_lost_locks") ? $"this host reclaims lost locks ({LostLocks}), which allows late writes"
         : Options.FirstOrDefault(option => option.StartsWith("vers=", StringComparison.Ordinal)) is not { } version ? null
-        : !version.StartsWith("vers=4", StringComparison.Ordinal) ? $"it is mounted with NFS {version[5..]}, whose server does not free the locks of a host that is gone"
-        : version is "vers=4" or "vers=4.0" ? "it is mounted with NFS 4.0, whose server may do a repeated request twice; 4.1 and later do not"
+        : !version.StartsWith("vers=4", StringComparison.Ordinal)
+            ? $"it is mounted with NFS {version[5..]}, whose server does not release the locks of a host that is down"
+        : version is "vers=4" or "vers=4.0" ? "it is mounted with NFS 4.0, whose server may execute a retransmitted request twice; "
+            + "4.1 and later do not"
         : null;
 
     static bool IsBelow(string directory, string point) => point == "/" || directory == point || directory.StartsWith(point + "/", StringComparison.Ordinal);

@@ -32,8 +32,8 @@ sealed class StoreLock : IDisposable
                 if (NodeOf(owner) is { } url)
                 {
                     throw Refusal.Conflict(node is null
-                        ? $"a node runs {place}: ask it with --url {url}, and leave --domain out."
-                        : $"another node runs {place}; it answers at {url}. Stop that one first.");
+                        ? $"a node is serving {place}: connect to it with --url {url}, and omit --domain."
+                        : $"another node is serving {place} at {url}. Stop that one first.");
                 }
                 await Task.Delay(LookInterval, stop);
                 continue;

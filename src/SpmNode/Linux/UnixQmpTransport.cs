@@ -19,8 +19,10 @@ sealed class UnixQmpTransport(string path) : IQmpTransport
         catch (Exception failed) when (failed is SocketException or ArgumentException)
         {
             socket.Dispose();
-            var why = failed is SocketException { SocketErrorCode: SocketError.AddressNotAvailable } ? "there is no such socket" : failed.Message;
-            throw new IOException($"no QEMU answers on {path}: {why}. Is it running, started with -qmp unix:{path},server=on,wait=off, and is no other client connected?", failed);
+            var why = failed is SocketException { SocketErrorCode: SocketError.AddressNotAvailable } ? "the socket does not exist"
+                : failed.Message;
+            throw new IOException($"cannot connect to QEMU on {path}: {why}. "
+                + $"Check that it is running with -qmp unix:{path},server=on,wait=off, and that no other client is connected.", failed);
         }
     }
 }

@@ -48,7 +48,8 @@ sealed class VolumeDevice : IOpenFile
 
     public Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync() => Task.FromResult<IReadOnlyList<(long, long)>>([(0, device.SizeBytes)]);
 
-    public Task ResizeAsync(long sizeBytes) => throw new IOException($"{device.Path} is a device: its volume group says how large it is.");
+    public Task ResizeAsync(long sizeBytes) => throw new IOException(
+        $"{device.Path} is a device: its size is determined by its volume group.");
 
     public Task WhenWritesReturnedAsync() => device.WhenWritesReturnedAsync();
 

@@ -32,12 +32,12 @@ internal sealed unsafe class VolumeFile : IOpenFile
             FileStatus named, status;
             if (Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW, Libc.STATX_BASIC_STATS, &named) == 0 && (named.Mode & Libc.S_IFMT) != Libc.S_IFREG)
             {
-                throw new IOException($"{path} is no regular file.");
+                throw new IOException($"{path} is not a regular file.");
             }
             handle = DeviceOpening.OpenHandle(path, readOnly);
             if (Libc.statx(handle.Descriptor, "", Libc.AT_EMPTY_PATH, Libc.STATX_BASIC_STATS, &status) != 0 || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG || status.Inode != named.Inode)
             {
-                throw new IOException($"{path} is no regular file, or was replaced in this moment.");
+                throw new IOException($"{path} is not a regular file, or has just been replaced.");
             }
             var bytes = (Math.Max((long)status.Size, mostBytes) + sectorSize - 1) / sectorSize * sectorSize;
             return new VolumeFile(handle, new DirectBlockDevice(
@@ -59,7 +59,8 @@ internal sealed unsafe class VolumeFile : IOpenFile
     public bool IsLockedByOthers() => ImageLocks.IsAnyTaken(handle);
 
     public Task ResizeAsync(long sizeBytes) => device.UseAsync(descriptor => Libc.ftruncate(descriptor, sizeBytes) != 0 || Libc.fsync(descriptor) != 0
-        ? throw new IOException($"{device.Path} cannot be made to end at {sizeBytes}: {Errno.Text(Marshal.GetLastPInvokeError())}.") : true);
+        ? throw new IOException(
+            $"{device.Path} cannot be resized to {sizeBytes} bytes: {Errno.Text(Marshal.GetLastPInvokeError())}.") : true);
 
     public Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync() => device.UseAsync<IReadOnlyList<(long, long)>>(descriptor =>
     {
@@ -69,12 +70,14 @@ internal sealed unsafe class VolumeFile : IOpenFile
             var data = Libc.lseek(descriptor, at, Libc.SEEK_DATA);
             if (data < 0)
             {
-                return Marshal.GetLastPInvokeError() is var errno and not Errno.ENXIO ? throw new IOException($"{device.Path}: where its data are cannot be read: {Errno.Text(errno)}.", errno) : found;
+                return Marshal.GetLastPInvokeError() is var errno and not Errno.ENXIO ? throw new IOException(
+                    $"{device.Path}: its data extents cannot be read: {Errno.Text(errno)}.", errno) : found;
             }
             at = Libc.lseek(descriptor, data, Libc.SEEK_HOLE);
             if (at <= data)
             {
-                throw new IOException($"{device.Path}: where its data end cannot be read: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+                throw new IOException(
+                    $"{device.Path}: the end of its data cannot be determined: {Errno.Text(Marshal.GetLastPInvokeError())}.");
             }
             found.Add((data, at - data));
         }

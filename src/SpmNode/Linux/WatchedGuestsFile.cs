@@ -23,7 +23,7 @@ sealed class WatchedGuestsFile(string directory, Guid boot) : IWatchedGuests
         {
             return JsonSerializer.Deserialize<Kept>(File.ReadAllText(path), Json) is { Guests: { } guests } kept && guests.All(guest => guest?.Qmp is not null)
                 ? kept.Boot == boot ? guests : []
-                : throw new IOException($"{path} names no guests.");
+                : throw new IOException($"{path} lists no guests.");
         }
         catch (Exception damaged) when (damaged is JsonException or UnauthorizedAccessException)
         {

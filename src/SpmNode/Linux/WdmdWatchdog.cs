@@ -55,7 +55,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             catch (SocketException failed)
             {
-                return $"wdmd does not answer at {socketPath}: {failed.Message}. Start wdmd, or choose another --watchdog";
+                return $"wdmd does not respond at {socketPath}: {failed.Message}. Start wdmd, or choose another --watchdog";
             }
         }
     }
@@ -75,7 +75,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             catch (SocketException failed)
             {
                 // Another wdmd knows nothing of this client, and may have stopped the device when it started.
-                log.Warn($"wdmd went away: {failed.Message}. It is asked anew");
+                log.Warn($"the connection to wdmd was lost: {failed.Message}. Reconnecting");
                 held!.Dispose();
                 held = null;
             }
@@ -85,7 +85,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             catch (SocketException failed)
             {
-                log.Warn($"wdmd was not told: {failed.Message}");
+                log.Warn($"wdmd could not be notified: {failed.Message}");
                 return failed.Message;
             }
         }
@@ -109,7 +109,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             catch (SocketException failed)
             {
-                log.Fail($"wdmd was not told that nothing is outstanding any more, it may reset this machine: {failed.Message}");
+                log.Fail($"wdmd could not be notified that no writes are outstanding, and may reset this host: {failed.Message}");
             }
             held.Dispose();
             held = null;
@@ -165,23 +165,28 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         // It stops feeding when the expiry is nearer than its next test: one renewal that fails must not bring it there.
         if (timing.Expiry - 2 * (timing.RenewalInterval + LeaseTiming.RenewalPause) <= tests)
         {
-            return $"wdmd looks every {tests.TotalSeconds:0} s and stops feeding when less than that is left; of 8 T = {timing.Expiry.TotalSeconds:0} s too little is left after one failed "
-                + $"renewal. Use a watchdog device, or a pool with a larger --io-timeout.\n{timing.Explain()}";
+            return $"wdmd checks every {tests.TotalSeconds:0} s and stops feeding the watchdog when less than that is left; "
+                + $"8 T = {timing.Expiry.TotalSeconds:0} s leaves too little after one failed renewal. Use a watchdog device, "
+                + $"or a pool with a larger --io-timeout.\n{timing.Explain()}";
         }
         if (fires > timing.WatchdogTimeout || fires <= TimeSpan.Zero)
         {
-            return $"wdmd resets this host {fires.TotalSeconds:0} s after its deadline, which is up to {(timing.Expiry + fires).TotalSeconds:0} s after its last renewal; others take over after "
-                + $"{timing.HostDead.TotalSeconds:0} s. Use a watchdog device, or a pool with --watchdog-timeout {fires.TotalSeconds:0}.\n{timing.Explain()}";
+            return $"wdmd resets this host {fires.TotalSeconds:0} s after its deadline, which is up to "
+                + $"{(timing.Expiry + fires).TotalSeconds:0} s after its last renewal; other hosts take over after "
+                + $"{timing.HostDead.TotalSeconds:0} s. Use a watchdog device, "
+                + $"or a pool with --watchdog-timeout {fires.TotalSeconds:0}.\n{timing.Explain()}";
         }
         if (isRefused)
         {
-            return $"wdmd cannot open its watchdog device with a timeout of {timing.WatchdogTimeout.TotalSeconds:0} s: nothing would reset this host. Its log says why. Mend that, or choose another --watchdog";
+            return $"wdmd cannot open its watchdog device with a timeout of {timing.WatchdogTimeout.TotalSeconds:0} s: "
+                + "nothing would reset this host. See its log for the cause and fix it, or choose another --watchdog";
         }
         var fed = WdmdMessage.LastKeepalive(answer);
         var since = BootTimeProvider.Monotonic() - fed;
         return fed > TimeSpan.Zero && since <= fedWithin ? null
-            : $"wdmd has {(fed > TimeSpan.Zero ? $"not fed its watchdog device for {since.TotalSeconds:0} s" : "never fed its watchdog device")}: whether it would reset this host in time is not known. "
-                + "Its log says why. Mend that, or choose another --watchdog";
+            : "wdmd has "
+                + $"{(fed > TimeSpan.Zero ? $"not fed its watchdog device for {since.TotalSeconds:0} s" : "never fed its watchdog device")}"
+                + ": it may not reset this host in time. See its log for the cause and fix it, or choose another --watchdog";
     }
 
     static byte[] AskStatus(Socket daemon)

@@ -18,7 +18,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// </remarks>
 static class OfflineAdoption
 {
-    const string What = "the domain is not adopted";
+    const string What = "cannot adopt the domain";
     const long ZeroStep = 32 << 20;
 
     /// <exception cref="Refusal">Somebody uses the domain, or it cannot be adopted as it is.</exception>
@@ -54,19 +54,21 @@ static class OfflineAdoption
         var opened = await lun.OpenStoreAsync(ports.WallClock, Environment.MachineName);
         if (opened is not OpenOutcome.Opened { Store: var store } || store.Current.Version != domain.Group.Version)
         {
-            throw Refusal.Conflict($"{lun.Path}: {What}: the metadata changed meanwhile, without the SPM lease. Find out who writes it, then try again.");
+            throw Refusal.Conflict(
+                $"{lun.Path}: {What}: the metadata was changed without the SPM lease. Find out what is writing it, then try again.");
         }
         using var entry = fence.Enter();
         await FillAsync(lun, plan, ports.Choice, fence);
         var outcome = await store.TakeOverAsync(fence, journal: found => ValueTask.FromResult(new TakeOverBasis(
             Journal: null,
-            Objection: found.Version == domain.Group.Version ? null : "the metadata changed meanwhile, without the SPM lease",
+            Objection: found.Version == domain.Group.Version ? null : "the metadata was changed without the SPM lease",
             Reapply: draft => Add(draft, plan, ports))));
         return outcome switch
         {
             TakeOverOutcome.TakenOver => await PoolDomain.OpenAsync(lun),
             TakeOverOutcome.Unknown unknown => throw Refusal.Unknown(
-                $"{lun.Path}: whether the domain was adopted is not known: {unknown.Reason}. Look with 'spm domain info', and try again: it is harmless."),
+                $"{lun.Path}: it is not known whether the domain was adopted: {unknown.Reason}. Check with 'spm domain info'; "
+                    + "it is safe to try again."),
             TakeOverOutcome.NotIssued not => throw Refusal.Conflict($"{lun.Path}: {What}: {not.Reason}."),
             _ => throw Refusal.Conflict($"{lun.Path}: {What}: {outcome}."),
         };
@@ -81,7 +83,8 @@ static class OfflineAdoption
             var at = plan.OffsetBytes + done;
             if (fence.Issue(() => lun.Data.ZeroAsync(at, ZeroStep, mayPunch: false)) is not { } zeroing)
             {
-                throw Refusal.Unavailable($"{lun.Path}: {What}: the lease was lost while the new volume 'spm' was filled. Nothing of the domain changed; try again.");
+                throw Refusal.Unavailable($"{lun.Path}: {What}: the lease was lost while the new volume 'spm' was being initialized. "
+                    + "The domain was not changed; try again.");
             }
             await zeroing;
         }
@@ -97,7 +100,7 @@ static class OfflineAdoption
     {
         var uuid = LvmUuid.FromRandomBytes(RandomIdentity.Bytes(ports.Choice, LvmUuid.Length));
         return draft.CreateLinear(SpecialVolumes.Spm.Name, uuid, 1, [], ports.WallClock.GetUtcNow(), Environment.MachineName, plan.Place) is var made and not EditOutcome.Done
-            ? $"the volume 'spm' cannot be made: {made}"
+            ? $"the volume 'spm' cannot be created: {made}"
             : draft.ChangeVgTags([], plan.Tags) is var tagged and not EditOutcome.Done ? $"the tags cannot be added: {tagged}"
             : null;
     }

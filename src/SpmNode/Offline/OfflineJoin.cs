@@ -40,10 +40,11 @@ static class OfflineJoin
                 // R7's lock on an id that is not used would keep other verbs from it.
                 membership.UnlockSector();
             }
-            if (last is { Code: RefusalCode.Damaged } || !await patience.WaitAsync("other offline verbs"))
+            if (last is { Code: RefusalCode.Damaged } || !await patience.WaitAsync("other offline commands"))
             {
                 throw last ?? Refusal.Conflict(
-                    $"all host ids for offline verbs ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use: other verbs run on this LUN now. Try again when they ended.");
+                    $"all host ids for offline commands ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use: "
+                        + "other commands are running on this LUN. Try again when they have finished.");
             }
         }
     }

@@ -27,7 +27,7 @@ static class OfflineMove
         var (here, there) = (await from.IdentifyAsync(), await to.IdentifyAsync());
         if (here == there)
         {
-            throw Refusal.Invalid($"{from.Path} and {to.Path} both carry domain {here}: a volume moves to another domain.");
+            throw Refusal.Invalid($"{from.Path} and {to.Path} both contain domain {here}: a volume can only be moved to another domain.");
         }
         await using var source = await OpenAsync(from, ports, wait, stop);
         await using var target = await OpenAsync(to, ports, wait, stop);
@@ -42,7 +42,8 @@ static class OfflineMove
         }
         catch (Refusal refused) when (refused.Code == RefusalCode.Conflict)
         {
-            throw Refusal.Conflict($"{end.Path}: {refused.Message} With --lun a move needs both domains to itself; while their nodes run, give --url and --to-url instead.");
+            throw Refusal.Conflict($"{end.Path}: {refused.Message} With --lun a move needs exclusive access to both domains; "
+                + "while their nodes are running, use --url and --to-url instead.");
         }
     }
 }

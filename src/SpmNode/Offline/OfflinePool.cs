@@ -65,7 +65,8 @@ sealed class OfflinePool : IStoragePool
             {
                 TermStart.Begun begun => new Led<ITerm>.Done(begun.Term),
                 TermStart.EpochNotAbove not => new Led<ITerm>.EpochNotAbove(not.EpochOnDisk),
-                var failed => throw Refusal.Damaged($"the SPM lease was taken, but not the pool: {((TermStart.Failed)failed).Why}"),
+                var failed => throw Refusal.Damaged(
+                    $"the SPM lease was acquired, but the takeover failed: {((TermStart.Failed)failed).Why}"),
             }, stop);
             // Its writer runs from here on: what is brought to its end needs it.
             var opened = new OfflinePool(spm, term, await lead(term, membership));
@@ -102,11 +103,13 @@ sealed class OfflinePool : IStoragePool
         if (!wait)
         {
             throw Refusal.Conflict(
-                $"{strange[0].Name} is held by a program without a host record: oVirt may be running this pool, or a node is just starting. Ask that one; if its host is dead, --wait takes over once it is proven.");
+                $"{strange[0].Name} is held by a program without a host record: oVirt may be running this pool, or a node is just "
+                    + "starting. Send the request there; if that host is dead, --wait takes over once that is confirmed.");
         }
         if (await new HostWatch(domain, ports.BootClock).FindLivingAsync(strange, stop) is { } living)
         {
-            throw Refusal.Conflict($"{living.Name} lives and has no record of ours: oVirt runs this pool, or a node is just starting. Ask that one.");
+            throw Refusal.Conflict($"{living.Name} is alive but has no ovirt-spm host record: oVirt is running this pool, "
+                + "or a node is just starting. Send the request there.");
         }
     }
 }

@@ -18,7 +18,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// </remarks>
 static class OfflineRelease
 {
-    const string What = "the domain is not released";
+    const string What = "cannot release the domain";
 
     /// <param name="open">The same LUN, opened anew: each part holds its own locks and gives them back.</param>
     /// <exception cref="Refusal">Somebody uses the domain, an operation stays open, or it is not oVirt's to have.</exception>
@@ -32,7 +32,7 @@ static class OfflineRelease
             }
             if (domain.Tags.NotForOvirt)
             {
-                throw Refusal.Conflict($"{lun.Path}: {What}: oVirt does not know domains with this sector or extent size.");
+                throw Refusal.Conflict($"{lun.Path}: {What}: oVirt does not support domains with this sector or extent size.");
             }
             await new DomainUse(domain, ports.BootClock).RefuseWhenUsedAsync(What, wait, stop);
             await using var ended = await OfflinePool.OpenAsync(lun, ports, wait, stop);
@@ -72,7 +72,8 @@ static class OfflineRelease
             TakeOverOutcome.TakenOver taken => new Led<VolumeGroup>.Done(taken.Group),
             TakeOverOutcome.EpochNotAbove not => new Led<VolumeGroup>.EpochNotAbove(not.EpochOnDisk),
             TakeOverOutcome.Unknown unknown => throw Refusal.Unknown(
-                $"{lun.Path}: whether the domain was released is not known: {unknown.Reason}. Look with 'spm domain info', and try again: it is harmless."),
+                $"{lun.Path}: it is not known whether the domain was released: {unknown.Reason}. Check with 'spm domain info'; "
+                    + "it is safe to try again."),
             TakeOverOutcome.NotIssued not => throw Refusal.Conflict($"{lun.Path}: {What}: {not.Reason}."),
             _ => throw Refusal.Conflict($"{lun.Path}: {What}: {outcome}."),
         };

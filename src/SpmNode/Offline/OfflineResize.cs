@@ -18,7 +18,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// </remarks>
 static class OfflineResize
 {
-    const string What = "no device is resized";
+    const string What = "no device was resized";
 
     /// <param name="open">The same LUN, opened anew: each part holds its own locks and gives them back.</param>
     /// <returns>What every device has now.</returns>
@@ -54,7 +54,8 @@ static class OfflineResize
         if (grown.Count > 0 && (read.UsedCopies != 2 || read.Copies.Any(copy => copy.State is not (CopyState.Current or CopyState.Ignored))))
         {
             // What becomes the new copy has to be what every reader takes.
-            throw Refusal.Conflict($"{lun.Path}: {What}: the copies of the metadata are not both current. A node, or any verb that writes, settles that; 'spm metadata check' shows them.");
+            throw Refusal.Conflict($"{lun.Path}: {What}: one of the metadata copies is not current. A node, or any command that writes, "
+                + "repairs this; 'spm metadata check' shows both.");
         }
         var before = group.PhysicalVolumes;
         if (grown.Count > 0)
@@ -65,7 +66,7 @@ static class OfflineResize
                 // The areas of all but the first device are ignored.
                 if (!await device.WriteAsync(fence, index == 0 ? text : default))
                 {
-                    throw Refusal.NotLeader($"{lun.Path}: {What}: the lease was lost. The domain is as it was; try again.");
+                    throw Refusal.NotLeader($"{lun.Path}: {What}: the lease was lost. The domain was not changed; try again.");
                 }
             }
             // Opened now: by the labels as they are.
@@ -83,7 +84,8 @@ static class OfflineResize
                 case TakeOverOutcome.EpochNotAbove not:
                     return new Led<IReadOnlyList<ResizeDeviceReply>>.EpochNotAbove(not.EpochOnDisk);
                 case TakeOverOutcome.Unknown unknown:
-                    throw Refusal.Unknown($"{lun.Path}: whether the new space was taken in is not known: {unknown.Reason}. Look with 'spm domain info', and try again: it is harmless.");
+                    throw Refusal.Unknown($"{lun.Path}: it is not known whether the new space was added: {unknown.Reason}. "
+                        + "Check with 'spm domain info'; it is safe to try again.");
                 case TakeOverOutcome.NotIssued not:
                     throw Refusal.Conflict($"{lun.Path}: {What}: {not.Reason}.");
                 default:
@@ -102,7 +104,8 @@ static class OfflineResize
         {
             if ((pv.Index == 0 ? lun.Metadata : lun.Others.Metadata(pv.Uuid)) is not { } device)
             {
-                throw Refusal.Conflict($"{lun.Path}: {What}: {domain.Devices.Missing().FirstOrDefault() ?? pv.SectionName} is not seen by this host. Connect it, or say where it is with --device.");
+                throw Refusal.Conflict($"{lun.Path}: {What}: {domain.Devices.Missing().FirstOrDefault() ?? pv.SectionName} is not visible "
+                    + "on this host. Connect it, or specify its path with --device.");
             }
             var (found, problem) = await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes);
             if (problem is not null)
@@ -128,7 +131,7 @@ static class OfflineResize
         {
             if (draft.GrowPhysicalVolume(device.Uuid, device.Extents) is var outcome and not (EditOutcome.Done or EditOutcome.AlreadyThere))
             {
-                return $"device {device.Uuid} cannot be made larger: {outcome}";
+                return $"device {device.Uuid} cannot be enlarged: {outcome}";
             }
         }
         var sizes = draft.PhysicalVolumes.ToDictionary(pv => pv.Uuid.ToString(), pv => pv.ExtentCount);

@@ -13,7 +13,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// </remarks>
 static class OfflineRestore
 {
-    const string What = "nothing is restored";
+    const string What = "nothing was restored";
 
     /// <param name="kept">The text; its group has to be the one on the LUN.</param>
     /// <returns>What is current now.</returns>
@@ -23,14 +23,15 @@ static class OfflineRestore
         var read = await lun.ReadGroupAsync();
         if (read.Group is { } found && found.Uuid != kept.Uuid)
         {
-            throw Refusal.Conflict($"{lun.Path}: {What}: volume group {found.Name} ({found.Uuid}) is there, the file is of {kept.Name} ({kept.Uuid}).");
+            throw Refusal.Conflict($"{lun.Path}: {What}: the LUN contains volume group {found.Name} ({found.Uuid}), "
+                + $"but the file describes {kept.Name} ({kept.Uuid}).");
         }
         // Where no copy can be read any more, the file says where the leases lie. What stands there has to be leases of this domain.
         var domain = await PoolDomain.OpenAsync(lun, read.Group ?? kept, isLost: read.Group is null);
         if (domain.MovedSince(kept) is not null)
         {
             // R23: the leases under which this is written would be elsewhere afterwards.
-            throw Refusal.Conflict($"{lun.Path}: {What}: in the file a special volume lies elsewhere than on the LUN.");
+            throw Refusal.Conflict($"{lun.Path}: {What}: the location of a special volume differs between the file and the LUN.");
         }
         var use = new DomainUse(domain, ports.BootClock);
         await use.RefuseWhenUsedAsync(What, wait, stop);
@@ -44,7 +45,8 @@ static class OfflineRestore
                 TakeOverOutcome.TakenOver taken => new Led<VolumeGroup>.Done(taken.Group),
                 TakeOverOutcome.EpochNotAbove not => new Led<VolumeGroup>.EpochNotAbove(not.EpochOnDisk),
                 TakeOverOutcome.Unknown unknown => throw Refusal.Unknown(
-                    $"{lun.Path}: whether the file was restored is not known: {unknown.Reason}. Look with 'spm metadata check', and try again."),
+                    $"{lun.Path}: it is not known whether the file was restored: {unknown.Reason}. Check with 'spm metadata check', "
+                        + "and try again."),
                 var other => throw Refusal.Conflict($"{lun.Path}: {What}: {other}."),
             };
         }, stop);

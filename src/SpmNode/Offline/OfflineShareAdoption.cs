@@ -20,7 +20,7 @@ static class OfflineShareAdoption
     /// <summary>In the settings: which files of leases were empty, because oVirt keeps none in a local domain. Giving it back makes them so again.</summary>
     const string EmptyKey = "OVIRT_EMPTY=";
 
-    const string What = "the domain is not adopted";
+    const string What = "cannot adopt the domain";
 
     /// <summary>What would be added.</summary>
     public static IReadOnlyList<string> Added { get; } = [DomainFiles.Spm, DomainFiles.Settings, DomainFiles.Workshops + "/"];
@@ -28,20 +28,23 @@ static class OfflineShareAdoption
     /// <exception cref="Refusal">It cannot be adopted as it is.</exception>
     public static void Check(FileStorage storage, AdoptionOptions options)
     {
-        var (description, what) = (storage.Description, $"{storage.Share.Path}: domain {storage.Uuid} is not adopted");
+        var (description, what) = (storage.Description, $"{storage.Share.Path}: cannot adopt domain {storage.Uuid}");
         FileDomainCreator.CheckTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds);
         if (description.Version != DomainLimits.Version)
         {
-            throw Refusal.Conflict($"{what}: it is of version {description.Version}. Upgrade it to version {DomainLimits.Version} in oVirt first; until then it can be read.");
+            throw Refusal.Conflict($"{what}: it has version {description.Version}. Upgrade it to version {DomainLimits.Version} in oVirt "
+                + "first; until then it is read-only.");
         }
         if (description.AlignmentBytes != DomainLimits.AlignmentBytes)
         {
-            throw Refusal.Conflict($"{what}: its leases lie {description.AlignmentBytes} bytes apart; only {DomainLimits.AlignmentBytes} is supported. Use it with oVirt.");
+            throw Refusal.Conflict($"{what}: its lease alignment is {description.AlignmentBytes} bytes; "
+                + $"only {DomainLimits.AlignmentBytes} is supported. Use it with oVirt.");
         }
     }
 
     public static IReadOnlyList<string> Notes(FileStorage storage) => storage.Description.Pool is { } pool
-        ? [$"it is attached to data center {pool} of oVirt: put it into maintenance and detach it there. While a host of oVirt is in it, no host of ovirt-spm becomes SPM (R23)."] : [];
+        ? [$"it is attached to oVirt data center {pool}: put it into maintenance and detach it there. While an oVirt host uses it, "
+            + "no ovirt-spm host becomes SPM (R23)."] : [];
 
     /// <exception cref="Refusal">Somebody uses the domain, or it cannot be adopted as it is.</exception>
     public static async Task<PoolSettings> RunAsync(IShare share, OfflinePorts ports, AdoptionOptions options, CancellationToken stop)

@@ -17,7 +17,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// <param name="last">When nothing of the domain is open any more: removes the empty folder of ours, and empties the files that were empty.</param>
 sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>> last, OfflinePorts ports)
 {
-    const string What = "the domain is not released";
+    const string What = "cannot release the domain";
 
     /// <returns>False: nothing of ours was there.</returns>
     /// <exception cref="Refusal">Somebody uses the domain, or an operation stays open.</exception>
@@ -82,7 +82,8 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
             await use.RefuseNewcomersAsync(What, spm.Membership.Identity.HostId);
             if ((await JournalView.ReadAsync(domain, null)).Open is [var operation, ..])
             {
-                throw Refusal.Conflict($"{domain.Path}: {What}: the operation '{operation.Kind}' on volume {operation.Volume} has not ended. 'spm journal show' shows it; start a node, which ends it.");
+                throw Refusal.Conflict($"{domain.Path}: {What}: the operation '{operation.Kind}' on volume {operation.Volume} is not "
+                    + "complete. 'spm journal show' lists it; start a node to complete it.");
             }
             LiveMarks.RefuseAny((await domain.Storage.VolumesAsync()).All, $"{domain.Path}: {What}");
             if (await FileStorage.SettingsAsync(domain.Share) is { } now && now.Pool.Epoch >= fence.Epoch)

@@ -13,7 +13,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// <param name="parent">The directory that has it.</param>
 sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts ports)
 {
-    const string What = "the domain is not removed";
+    const string What = "cannot remove the domain";
 
     /// <param name="folder">The domain's name in the directory above it.</param>
     public async Task RunAsync(string folder, bool yes, bool wait, CancellationToken stop)

@@ -51,7 +51,7 @@ sealed class OfflineSpm : IAsyncDisposable
             fence = new PoolFence(version, margin => lease.MayWrite(version, margin), FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);
             if (ground.RefusesLateWrites && Membership.Guard.Begin(fence, () => Membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
             {
-                throw Refusal.Unavailable($"the pool was not taken: {unguarded}. Try again.");
+                throw Refusal.Unavailable($"cannot take over the pool: {unguarded}. Try again.");
             }
             switch (await act(fence))
             {
@@ -65,13 +65,14 @@ sealed class OfflineSpm : IAsyncDisposable
             fence.Close("the epoch on disk is not below this one");
             await lease.ReleaseAsync();
         }
-        throw Refusal.Unavailable("the epoch on disk kept rising while this verb tried to take the pool: another SPM is at work. Use --url, or try again when it ended.");
+        throw Refusal.Unavailable("the epoch on disk kept increasing while this command tried to take over the pool: "
+            + "another SPM is active. Use --url, or try again when it has stopped.");
     }
 
     /// <summary>R8: first the lease, once no write under it is on its way, then the host id. The storage is closed.</summary>
     public async ValueTask DisposeAsync()
     {
-        fence?.Close("the verb is done");
+        fence?.Close("the command has finished");
         await ground.WhenAllWritesReturnedAsync();
         if (fence is not null)
         {
@@ -101,7 +102,8 @@ sealed class OfflineSpm : IAsyncDisposable
                 AcquireOutcome.Contended => 0,
                 _ => -1,
             };
-            if (other < 0 || !await patience.WaitAsync(other == 0 ? "other offline verbs" : $"another offline verb (host id {other})"))
+            if (other < 0 || !await patience.WaitAsync(other == 0 ? "other offline commands"
+                : $"another offline command (host id {other})"))
             {
                 return outcome;
             }
@@ -111,19 +113,24 @@ sealed class OfflineSpm : IAsyncDisposable
     Refusal NotAcquired(AcquireOutcome outcome) => outcome switch
     {
         AcquireOutcome.OwnedByLiveHost live when OfflineHostIds.IsOffline(live.OwnerId, live.Name) => Refusal.Conflict(
-            $"another offline verb (host id {live.OwnerId}) is at work on this LUN and did not end within {OfflineRetry.Limit.TotalSeconds:0} s. Try again when it ended."),
+            $"another offline command (host id {live.OwnerId}) is running on this LUN and did not finish within "
+                + $"{OfflineRetry.Limit.TotalSeconds:0} s. Try again when it has finished."),
         AcquireOutcome.OwnerMayLive maybe when OfflineHostIds.IsOffline(maybe.OwnerId, maybe.Name) => Refusal.Conflict(
-            $"an offline verb of another machine (host id {maybe.OwnerId}) has the pool and does not renew. If it is dead, --wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
-        AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"the SPM lives: {Name(live.OwnerId, live.Generation)}. Ask it with --url instead of --lun."),
+            $"an offline command on another host (host id {maybe.OwnerId}) holds the SPM lease and is not renewing it. If it is dead, "
+                + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
+        AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict(
+            $"the SPM is alive: {Name(live.OwnerId, live.Generation)}. Connect to it with --url instead of --lun."),
         AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
-            $"the SPM is {Name(maybe.OwnerId, maybe.Generation)}; ask it with --url. If that host is dead, --wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
-        AcquireOutcome.Refused refused => Refusal.Damaged($"the SPM lease cannot be taken: {refused.Text} (byte {refused.SectorOffsetBytes} of its area)."),
-        _ => Refusal.Unavailable($"the SPM lease was not taken: {outcome}. Try again."),
+            $"the SPM is {Name(maybe.OwnerId, maybe.Generation)}; connect to it with --url. If that host is dead, "
+                + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
+        AcquireOutcome.Refused refused => Refusal.Damaged(
+            $"the SPM lease cannot be acquired: {refused.Text} (byte {refused.SectorOffsetBytes} of its area)."),
+        _ => Refusal.Unavailable($"the SPM lease was not acquired: {outcome}. Try again."),
     };
 
     string Name(int hostId, ulong generation) =>
         Membership.RecordOf(hostId, generation) is { } record
-            ? $"host {hostId}, '{record.Name}'{(record.Url.Length > 0 ? $" at {record.Url}" : " (an offline verb)")}"
+            ? $"host {hostId}, '{record.Name}'{(record.Url.Length > 0 ? $" at {record.Url}" : " (an offline command)")}"
             : $"host {hostId}";
 }
 

@@ -37,7 +37,8 @@ sealed class OfflineWorkshop(IShare share, PoolFence fence, string what)
     {
         if (!fence.MayWrite())
         {
-            throw Refusal.Unknown($"{share.Path}: {what}, or it was: the SPM lease ran out in that moment. Look with 'spm domain info', and try again: it is harmless.");
+            throw Refusal.Unknown($"{share.Path}: {what}, or the outcome is unknown: the SPM lease expired during the operation. "
+                + "Check with 'spm domain info'; it is safe to try again.");
         }
     }
 }

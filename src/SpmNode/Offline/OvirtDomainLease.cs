@@ -35,24 +35,28 @@ sealed class OvirtDomainLease
         var watch = new HostWatch(domain, ports.BootClock);
         var held = await watch.HeldAsync();
         var identity = Seat(domain, ports, held) ?? throw Refusal.Conflict(
-            $"{what}: the host ids of offline verbs ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use by other hosts or by another verb on this machine. Try again when that ended.");
+            $"{what}: the host ids for offline commands ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use by other hosts or by "
+                + "another command on this host. Try again when it has finished.");
         // Under our own name and with R7's lock in hand, a crashed verb's life is over.
         held = [.. held.Where(holder => holder.HostId != identity.HostId)];
         if (held is [var first, ..] && !options.Wait)
         {
             throw Refusal.Conflict(
-                $"{what}: {first.Name} is held: oVirt uses this domain (R23). Put it into maintenance there; if that host crashed, --wait goes on once that is proven.");
+                $"{what}: {first.Name} is held: oVirt uses this domain (R23). Put it into maintenance there; if that host crashed, "
+                    + "--wait continues once that is confirmed.");
         }
         if (await watch.FindLivingAsync(held, stop) is { } living)
         {
-            throw Refusal.Conflict($"{what}: {living.Name} lives or cannot be judged: oVirt uses this domain (R23). Put it into maintenance there first.");
+            throw Refusal.Conflict($"{what}: {living.Name} is alive or in an unknown state: oVirt uses this domain (R23). "
+                + "Put it into maintenance there first.");
         }
         var keeper = new LeaseKeeper(
             domain.Ids, domain.Geometry, domain.Lockspace, identity.HostId, identity.LeaseName,
             new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(options.WatchdogTimeoutSeconds)), ports.BootClock, ports.Choice, (_, _) => null);
         if (await keeper.JoinAsync(stop) is var joined and not JoinOutcome.Joined)
         {
-            throw Refusal.Unavailable($"{what}: host id {identity.HostId} was not taken: {joined}. Try again, or look with 'spm domain check'.");
+            throw Refusal.Unavailable(
+                $"{what}: host id {identity.HostId} was not acquired: {joined}. Try again, or run 'spm domain check'.");
         }
         var lease = new ResourceLease(
             domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, ILeaseGround.SpmResource, keeper, ports.BootClock, ports.Choice);
@@ -65,7 +69,8 @@ sealed class OvirtDomainLease
                 // Whoever came while we joined; those that were watched and are dead stand there as before.
                 if (holder.HostId != identity.HostId && !held.Any(dead => dead.IsSameLife(holder)))
                 {
-                    throw Refusal.Conflict($"{what}: {holder.Name} came meanwhile: oVirt uses this domain (R23). Put it into maintenance there first.");
+                    throw Refusal.Conflict($"{what}: {holder.Name} has joined in the meantime: oVirt uses this domain (R23). "
+                        + "Put it into maintenance there first.");
                 }
             }
             return tenure;
@@ -80,7 +85,7 @@ sealed class OvirtDomainLease
     /// <summary>R8: the lease first, once no write under it is on its way, then the host id.</summary>
     public async Task LeaveAsync()
     {
-        Fence?.Close("the verb is done");
+        Fence?.Close("the command has finished");
         await domain.WhenAllWritesReturnedAsync();
         if (keeper.Deadline.Holds())
         {
@@ -99,11 +104,14 @@ sealed class OvirtDomainLease
         {
             throw acquired switch
             {
-                AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"{what}: host id {live.OwnerId} ('{live.Name}') holds the SPM lease and lives: oVirt's SPM. Put the domain into maintenance there first."),
+                AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"{what}: host id {live.OwnerId} ('{live.Name}') holds the SPM "
+                    + "lease and is alive: it is oVirt's SPM. Put the domain into maintenance there first."),
                 AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
-                    $"{what}: host id {maybe.OwnerId} ('{maybe.Name}') holds the SPM lease and may live. If it is dead, --wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
-                AcquireOutcome.Refused refused => Refusal.Damaged($"{what}: the SPM lease cannot be taken: {refused.Text} (byte {refused.SectorOffsetBytes} of 'leases')."),
-                _ => Refusal.Unavailable($"{what}: the SPM lease was not taken: {acquired}. Try again."),
+                    $"{what}: host id {maybe.OwnerId} ('{maybe.Name}') holds the SPM lease and may be alive. If it is dead, "
+                        + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
+                AcquireOutcome.Refused refused => Refusal.Damaged(
+                    $"{what}: the SPM lease cannot be acquired: {refused.Text} (byte {refused.SectorOffsetBytes} of 'leases')."),
+                _ => Refusal.Unavailable($"{what}: the SPM lease was not acquired: {acquired}. Try again."),
             };
         }
         Fence = new PoolFence(version, margin => lease.MayWrite(version, margin), OfflineSpm.FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);

@@ -101,7 +101,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         }
         if (!ids.TryLock(0, Geometry.AlignBytes))
         {
-            throw Refusal.Conflict($"{Path}: {what}: another program is making its leases. Try again when that ended.");
+            throw Refusal.Conflict($"{Path}: {what}: another program is creating its leases. Try again when it has finished.");
         }
         try
         {

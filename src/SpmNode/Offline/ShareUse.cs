@@ -34,7 +34,8 @@ sealed class ShareUse(FileStorage storage, IHostIds ids, TimeProvider bootClock)
         {
             if (storage.IsOpen(volume))
             {
-                throw Refusal.Conflict($"{storage.Share.Path}: {what}: volume {volume.Info.Name} is open in a program, on whatever host. End that program first.");
+                throw Refusal.Conflict($"{storage.Share.Path}: {what}: volume {volume.Info.Name} is open in a program on one of the hosts. "
+                    + "Stop that program first.");
             }
         }
     }

@@ -15,9 +15,11 @@ static class SingleCommitTakeover
     {
         var journal = await place.ReadAsync(found);
         var objection = domain.MovedSince(found)
-            ?? (journal.LostAbove(found.Epoch ?? 0, found.Seqno).Count > 0 ? "the journal knows commits that the metadata have lost" : null)
-            ?? (journal.State().Open is { Count: > 0 } left ? $"{left.Count} operations are not ended ('spm journal show' names them); start a node and let it end them" : null)
-            ?? (journal.HighestEpoch >= fence.Epoch ? $"the journal has seen epoch {journal.HighestEpoch}" : null);
+            ?? (journal.LostAbove(found.Epoch ?? 0, found.Seqno).Count > 0
+                ? "the journal records commits that are missing from the metadata" : null)
+            ?? (journal.State().Open is { Count: > 0 } left
+                ? $"{left.Count} operations are not complete ('spm journal show' lists them); start a node to complete them" : null)
+            ?? (journal.HighestEpoch >= fence.Epoch ? $"the journal records epoch {journal.HighestEpoch}" : null);
         return new TakeOverBasis(Journal: null, objection, change);
     }
 }

@@ -41,7 +41,8 @@ sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITem
             }
             catch (IOException failed) when (failed.HResult == NoSpaceLeft)
             {
-                throw Refusal.NoSpace($"there is no space left for {path}, and nothing of it is kept. Delete volumes, or make their storage larger.");
+                throw Refusal.NoSpace(
+                    $"there is no space left for {path}; the partial copy was discarded. Delete volumes, or enlarge their storage.");
             }
             rising.Report((double)Interlocked.Add(ref done, piece.Length) / all);
         });

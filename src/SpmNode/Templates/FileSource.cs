@@ -22,7 +22,8 @@ sealed class FileSource(ITemplateSource content, IImageFile file, string shown, 
         }, stop);
         if (file.HasChanged)
         {
-            throw Refusal.Conflict($"{shown} was changed by another program while it was copied, so nothing of it is kept. End what writes it, then try again.");
+            throw Refusal.Conflict($"{shown} was changed by another program while being copied, so the copy was discarded. "
+                + "Stop the program that writes it, then try again.");
         }
     }
 

@@ -41,10 +41,12 @@ sealed class NbdImage : IImageFile
             }
             catch (ArgumentOutOfRangeException)
             {
-                throw Refusal.Invalid($"'{address.Shown}' names a socket that no program can open: its path is longer than 107 bytes. Give it a shorter one.");
+                throw Refusal.Invalid(
+                    $"'{address.Shown}' names a socket that cannot be opened: its path is longer than 107 bytes. Use a shorter path.");
             }
         }
-        throw Refusal.Invalid($"'{address.Shown}' is no address of an NBD export: nbd://HOST[:PORT]/EXPORT and nbd+unix:///EXPORT?socket=/PATH are.");
+        throw Refusal.Invalid(
+            $"'{address.Shown}' is not the address of an NBD export: use nbd://HOST[:PORT]/EXPORT or nbd+unix:///EXPORT?socket=/PATH.");
     }
 
     /// <param name="shown">The address for people.</param>
@@ -64,7 +66,9 @@ sealed class NbdImage : IImageFile
         {
             await (client?.DisposeAsync() ?? ValueTask.CompletedTask);
             stop.ThrowIfCancellationRequested();
-            throw Refusal.Unavailable($"{shown} cannot be reached: {(failed is IOException ? failed.Message : $"no answer within {AnswerLimit.TotalSeconds:0} s")}. Is the server running there, with this export?");
+            throw Refusal.Unavailable($"{shown} cannot be reached: "
+                + $"{(failed is IOException ? failed.Message : $"no response within {AnswerLimit.TotalSeconds:0} s")}. Is the server "
+                + "running there, with this export?");
         }
     }
 
@@ -77,7 +81,7 @@ sealed class NbdImage : IImageFile
         {
             if (await client.ReadAsync(offsetBytes - before, whole, CancellationToken.None) is > 0 and var error)
             {
-                throw new IOException($"its server answered with error {error} at {offsetBytes}");
+                throw new IOException($"its server returned error {error} at {offsetBytes}");
             }
             if (before + after > 0)
             {

@@ -31,11 +31,12 @@ sealed class SchemeProgram
         {
             if (FileRights.WhyNotOnlyRoots(path) is { } why)
             {
-                throw Refusal.Conflict($"{program} is not run: of {path}, {why}. It runs as root, so both must be root's own, and nobody else may write them ('chown root {path}; chmod go-w {path}').");
+                throw Refusal.Conflict($"refusing to run {program}: {path}: {why}. It runs as root, so both the program and its directory "
+                    + $"must be owned by root and writable only by root ('chown root {path}; chmod go-w {path}').");
             }
         }
         return (File.GetUnixFileMode(program) & UnixFileMode.UserExecute) != 0 ? new SchemeProgram(address, program, clock)
-            : throw Refusal.Conflict($"{program} is not executable: 'chmod +x {program}'.");
+            : throw Refusal.Conflict($"{program} is not executable: run 'chmod +x {program}'.");
     }
 
     /// <returns>A path, or an address that begins with <c>nbd+unix:</c>.</returns>
@@ -73,7 +74,8 @@ sealed class SchemeProgram
     {
         using var limit = new CancellationTokenSource(Limit, clock);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} is gone.", talks: true, makesFiles: true);
+        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.",
+            talks: true, makesFiles: true);
         process.StandardInput.Close();
         var (answer, complaint) = (new SaidText(process.StandardOutput), new SaidText(process.StandardError));
         try
@@ -87,10 +89,13 @@ sealed class SchemeProgram
             throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await SaidAsync(complaint)}.");
         }
         return process.ExitCode == 0 ? await answer.AllAsync(clock)
-            : throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' ended with {process.ExitCode}{await SaidAsync(complaint)}.");
+            : throw Refusal.Unavailable(
+                $"{address.Shown} cannot be reached: '{program} {verb}' exited with {process.ExitCode}{await SaidAsync(complaint)}.");
     }
 
-    async Task<string> SaidAsync(SaidText complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said ? $": {address.Hide(said)}" : " and said nothing";
+    async Task<string> SaidAsync(SaidText complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said
+        ? $": {address.Hide(said)}"
+        : " and printed no error";
 
     /// <summary>With what it started: a mount that hangs would go on.</summary>
     static async Task EndAsync(Process process)

@@ -27,5 +27,6 @@ static class SourceReading
     }
 
     public static Refusal EndedEarly(string shown, string why) =>
-        Refusal.Unavailable($"{shown} could not be read to its end, so nothing of it is kept: {why.TrimEnd('.')}. Try again when it can be read.");
+        Refusal.Unavailable(
+            $"{shown} could not be read completely, so the copy was discarded: {why.TrimEnd('.')}. Try again when it is readable.");
 }

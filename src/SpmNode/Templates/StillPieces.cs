@@ -21,7 +21,8 @@ sealed class StillPieces(ITemplatePieces pieces, IImageFile file, string shown) 
         }, stop);
         if (file.HasChanged)
         {
-            throw Refusal.Conflict($"{shown} was changed by another program since volumes read from it. Fetch it again under a new name, and make them from that.");
+            throw Refusal.Conflict($"{shown} was changed by another program after volumes began reading from it. "
+                + "Fetch it again under a new name, and create the volumes from that.");
         }
     }
 

@@ -14,7 +14,8 @@ sealed partial record TemplateAddress(string Typed, string Scheme, string User, 
 
     /// <exception cref="Refusal">It is none.</exception>
     public static TemplateAddress Parse(string typed) => TryParse(typed) ?? throw Refusal.Invalid(
-        $"'{Show(typed)}' is no address of a template: SCHEME://HOST/PATH is, such as file:///PATH, nbd://HOST/EXPORT or spm://HOST/VOLUME. Write '#' as %23, and in a password '/' as %2F, '?' as %3F and '@' as %40.");
+        $"'{Show(typed)}' is not a template address: use SCHEME://HOST/PATH, such as file:///PATH, nbd://HOST/EXPORT or spm://HOST/VOLUME. "
+            + "Write '#' as %23, and in a password '/' as %2F, '?' as %3F and '@' as %40.");
 
     /// <summary>For people: without passwords, whatever it is.</summary>
     public static string Show(string typed) => TryParse(typed) is { } address ? address.Shown

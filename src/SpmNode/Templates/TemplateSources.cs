@@ -27,7 +27,8 @@ sealed class TemplateSources(
         var format = given.Format switch { "vhd" => "vpc", null or "" when address.Scheme is "nbd" or "nbd+unix" or "spm" => "raw", var other => other ?? "" };
         if (format != Tree && !diskFormats.Contains(format))
         {
-            throw Refusal.Invalid($"what is at {address.Shown} has to be declared with --format: raw, qcow2, vhd or vmdk for a disk, tree for an archive of a root file system.");
+            throw Refusal.Invalid($"the format of {address.Shown} must be specified with --format: raw, qcow2, vhd or vmdk for a disk, "
+                + "tree for an archive of a root file system.");
         }
         switch (address.Scheme)
         {
@@ -36,11 +37,12 @@ sealed class TemplateSources(
             case "nbd" or "nbd+unix":
                 NbdImage.Read(address);
                 return format != Tree ? given with { Format = format }
-                    : throw Refusal.Invalid($"{address.Shown} is a disk, and a tree comes from an archive: file:///PATH is an address of one.");
+                    : throw Refusal.Invalid($"{address.Shown} is a disk, but a tree requires an archive: specify one as file:///PATH.");
             case "spm":
                 VolumeOf(address);
                 return format == "raw" ? given with { Format = format }
-                    : throw Refusal.Invalid($"{address.Shown} is sent as the disk that a guest sees, whatever its format is there: use --format raw.");
+                    : throw Refusal.Invalid($"{address.Shown} is sent as the disk that a guest sees, "
+                        + "regardless of its format at the source: use --format raw.");
             default:
                 SchemeProgram.For(address, schemes, clock);
                 return given with { Format = format };
@@ -120,10 +122,11 @@ sealed class TemplateSources(
     }
 
     static string PathOf(TemplateAddress address) => address is { Host: "" or "localhost", Port: null, User: "", Query: "", Path: ['/', ..] path } && !path.Contains('\0', StringComparison.Ordinal) ? path
-        : throw Refusal.Invalid($"'{address.Shown}' is no address of a file of this host: file:///PATH is, with '?' as %3F and '%' as %25.");
+        : throw Refusal.Invalid($"'{address.Shown}' is not the address of a local file: use file:///PATH, with '?' as %3F and '%' as %25.");
 
     static string VolumeOf(TemplateAddress address) => address is { Host.Length: > 0, Query: "", Path: ['/', .. { Length: > 0 } volume] } && !address.TypedPath.AsSpan(1).Contains('/') ? volume
-        : throw Refusal.Invalid($"'{address.Shown}' is no address of a volume: spm://HOST:PORT/VOLUME is, with any node of its domain.");
+        : throw Refusal.Invalid(
+            $"'{address.Shown}' is not the address of a volume: use spm://HOST:PORT/VOLUME, with any node of its domain.");
 
     /// <summary>Of one path there is one address, which people can read.</summary>
     static string Written(string path) => string.Concat(path.Select(letter => letter is '%' or '?' or '#' || char.IsControl(letter) ? Uri.EscapeDataString($"{letter}") : $"{letter}"));

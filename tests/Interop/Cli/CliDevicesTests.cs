@@ -107,7 +107,7 @@ public sealed class CliDevicesTests
         {
             var before = lun.Fingerprint();
             // Of the file, and of the loop device over it.
-            (await CliSpm.RunAsync("domain", "add-device", "--lun", lun.Image, part)).Refused("lies on", "nothing was written");
+            (await CliSpm.RunAsync("domain", "add-device", "--lun", lun.Image, part)).Refused("is stacked on", "nothing was written");
             (await CliSpm.RunAsync("domain", "add-device", "--lun", first.Device, part)).Refused("same file", "nothing was written");
             Assert.Equal(before, lun.Fingerprint());
         }

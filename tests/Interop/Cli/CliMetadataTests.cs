@@ -82,9 +82,9 @@ public sealed class CliMetadataTests
         (await RestoreAsync(files.PathOf("other"))).Exits(2);
         var uuid = text[(text.IndexOf("id = \"", StringComparison.Ordinal) + 6)..][..6];
         File.WriteAllText(files.PathOf("stranger"), text.Replace(uuid, "Stran6", StringComparison.Ordinal));
-        (await RestoreAsync(files.PathOf("stranger"))).Refused("nothing is restored", "the file is of");
+        (await RestoreAsync(files.PathOf("stranger"))).Refused("nothing was restored", "the file describes");
         File.WriteAllText(files.PathOf("moved"), Moved(text));
-        (await RestoreAsync(files.PathOf("moved"))).Refused("nothing is restored", "special volume");
+        (await RestoreAsync(files.PathOf("moved"))).Refused("nothing was restored", "special volume");
         File.WriteAllBytes(files.PathOf("garbage"), [.. Enumerable.Range(0, 9999).Select(i => (byte)(i * 7))]);
         (await RestoreAsync(files.PathOf("garbage"))).Misused("does not hold the metadata of a volume group");
         (await RestoreAsync(files.PathOf("absent"))).Refused("could not find");
@@ -94,7 +94,7 @@ public sealed class CliMetadataTests
         var untouched = lun.Fingerprint();
         using var hold = CliHold.Start(lun, "sh", "-c", "echo held; read -r _");
         Assert.Equal("held", await hold.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken));
-        (await RestoreAsync(dump)).Refused("nothing is restored", "is held");
+        (await RestoreAsync(dump)).Refused("nothing was restored", "is held");
         await hold.StandardInput.WriteLineAsync();
         await hold.WaitForExitAsync(TestContext.Current.CancellationToken);
         Assert.NotEqual(untouched, lun.Fingerprint()); // the hold itself wrote its leases

@@ -132,7 +132,7 @@ public sealed class CliTakenLunTests
         (await CliSpm.RunAsync("domain", "create", "--lun", Path.GetTempPath())).Refused("is a directory", "--kind file");
         (await CliSpm.RunAsync("domain", "create", "--lun", "/dev/null")).Refused("neither a block device nor a regular file");
         (await CliSpm.RunAsync("domain", "create", "--lun", "/dev/zero", "--wipe")).Refused("neither a block device nor a regular file");
-        (await CliSpm.RunAsync("domain", "create", "--lun", "")).Refused("No device was named");
+        (await CliSpm.RunAsync("domain", "create", "--lun", "")).Refused("No device was specified");
         // A regular file whose file system has no direct I/O, on every Linux.
         (await CliSpm.RunAsync("domain", "info", "--lun", "/proc/version")).Refused("O_DIRECT", "block device");
         (await CliSpm.RunAsync("domain", "create")).Misused("--lun");

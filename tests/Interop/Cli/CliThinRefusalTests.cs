@@ -39,14 +39,14 @@ public sealed class CliThinRefusalTests : IDisposable
         Assert.Equal("1", Seqno());
 
         first.MustRun("vgchange", "--addtag", "RHAT_storage_domain", "data");
-        await RefusedAsync("hosts share");
+        await RefusedAsync("shared storage domain");
         first.MustRun("vgchange", "--deltag", "RHAT_storage_domain", "data");
         first.MustRun("vgexport", "data");
         await RefusedAsync("is exported", "vgimport data");
         first.MustRun("vgimport", "data");
         first.MustRun("vgextend", "data", second.Device);
         second.Dispose();
-        await RefusedAsync("is partial", "a device of it is missing");
+        await RefusedAsync("is partial", "one of its devices is missing");
     }
 
     [Fact]
@@ -54,9 +54,10 @@ public sealed class CliThinRefusalTests : IDisposable
     {
         first.MustRun("vgcreate", "data", first.Device);
         (await CreateAsync(first.Device, "--wipe")).Refused("belongs to volume group data");
-        (await CreateAsync(first.Image)).Misused("no block device");
-        (await CreateAsync("/dev/no-such-disk")).Misused("no block device");
-        (await RunAsync($"domain create --kind thin --domain vg:data --device {second.Device}")).Refused("exists already", "spm domain adopt");
+        (await CreateAsync(first.Image)).Misused("not a block device");
+        (await CreateAsync("/dev/no-such-disk")).Misused("not a block device");
+        (await RunAsync($"domain create --kind thin --domain vg:data --device {second.Device}")).Refused("already exists",
+            "spm domain adopt");
         (await RunAsync("domain create --kind thin --domain vg:fast")).Misused("--device");
         await CliTool.RunAsync("mkswap", second.Device);
         (await CreateAsync(second.Device)).Refused("swap", "--wipe");

@@ -116,7 +116,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
             // Its chain is oVirt's: both of its layers are served below it.
             var active = await node.Client.ActivateAsync(snapshot.Volume, readOnly: false);
             Assert.All([snapshot.Volume, leaf.Name, leaf.Parent!], layer => Assert.Contains(active.Chain, option => option.Contains(layer, StringComparison.Ordinal)));
-            (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Refused("not released", "host id 1");
+            (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Refused("cannot release", "host id 1");
             await node.Client.DeactivateAsync(snapshot.Volume);
             await node.Client.AskAsync(new DeleteVolumeRequest(snapshot.Volume));
             await node.Client.AskAsync(new DeleteVolumeRequest($"{made}"));
@@ -136,7 +136,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         await domain.SanlockAsync("acquire", "-r", domain.SpmLease, "-i", "3", "-g", "1", "-o", "1");
         var before = domain.Lun.Fingerprint();
         Assert.Contains("Not possible yet: host id 3 ('vdsm-host-3')", (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path])).Succeeded().Output, StringComparison.Ordinal);
-        (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Refused("not adopted", "host id 3 ('vdsm-host-3')", "maintenance", "--wait");
+        (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Refused("cannot adopt", "host id 3 ('vdsm-host-3')",
+            "maintenance", "--wait");
         Assert.Equal(before, domain.Lun.Fingerprint());
 
         var waiting = CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes", "--wait"]);
@@ -202,7 +203,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
             return false;
         }
         Assert.True(adopting.ExitCode == 1, await output + await error);
-        Assert.Contains("host id 3 ('vdsm-host-3') came meanwhile", await error, StringComparison.Ordinal);
+        Assert.Contains("host id 3 ('vdsm-host-3') has joined in the meantime", await error, StringComparison.Ordinal);
         Assert.Equal(before, domain.Backup());
         // What it had is given back: sanlock's host has the domain to itself.
         var (code, text) = await SanlockTool.DirectAsync("read_leader", "-r", domain.SpmLease);
@@ -221,7 +222,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Succeeded();
         await domain.SanlockAsync("acquire_id", "-s", domain.Lockspace(3), "-e", "vdsm-host-3", "-o", "1");
         var before = domain.Lun.Fingerprint();
-        (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Refused("not released", "host id 3 ('vdsm-host-3')");
+        (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Refused("cannot release", "host id 3 ('vdsm-host-3')");
         Assert.Equal(before, domain.Lun.Fingerprint());
         // R23: nor is it led beside that host.
         (await CliSpm.RunAsync("volume", "extend", OvirtVolume.Usual[2].Name, "2G", "--lun", domain.Path)).Refused("host id 3 ('vdsm-host-3')", "without a host record");

@@ -35,8 +35,8 @@ public sealed class DeviceStackTests : IDisposable
         var device = Process.Start(new ProcessStartInfo("stat", ["-c", "%Hd:%Ld", one]) { RedirectStandardOutput = true })!.StandardOutput.ReadToEnd().Trim();
         var disk = Directory.GetFiles("/dev").FirstOrDefault(path => DeviceOpening.IdentityOf(path) == $"device {device}");
         Assert.SkipWhen(disk is null, "a file on a block device: the temporary directory lies on none that /dev shows");
-        Assert.Contains("lies on", stack.Overlap(one, disk), StringComparison.Ordinal);
-        Assert.Contains("lies on it", stack.Overlap(disk, one), StringComparison.Ordinal);
+        Assert.Contains("is stacked on", stack.Overlap(one, disk), StringComparison.Ordinal);
+        Assert.Contains("is stacked on it", stack.Overlap(disk, one), StringComparison.Ordinal);
     }
 
     public void Dispose() => Directory.Delete(root, recursive: true);

@@ -102,7 +102,7 @@ public sealed class DeviceWatchdogTests : IDisposable
         file.Clear();
         Assert.Null(watchdog.Feed(TimeSpan.FromSeconds(8)));
         Assert.Equal(["open", "set 3", "pre 1", "fed"], file.Calls.Take(4));
-        Assert.Equal(refuses, log.Any(line => line.Contains("without saying so", StringComparison.Ordinal)));
+        Assert.Equal(refuses, log.Any(line => line.Contains("without a pretimeout warning", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -155,9 +155,10 @@ public sealed class DeviceWatchdogTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0x8180, 4, 3, "takes 4 s when asked for 3: this host would be reset up to 12 s after its last renewal, others take over after 11 s")]
-    [InlineData(0x8180, 3, 0, "is of no use to a pool whose watchdog timeout W is 0 s")]
-    [InlineData(0x8080, 3, 3, "cannot do what is needed")]
+    [InlineData(0x8180, 4, 3, "sets a timeout of 4 s when 3 s is requested: this host would be reset up to 12 s after its last renewal, "
+        + "but other hosts take over after 11 s")]
+    [InlineData(0x8180, 3, 0, "cannot protect a pool whose watchdog timeout W is 0 s")]
+    [InlineData(0x8080, 3, 3, "lacks a required feature")]
     public void A_device_that_does_not_fit_the_arithmetic_is_refused_and_left_disarmed(uint options, int takes, int poolTimeout, string expected)
     {
         (file.Options, file.Takes) = (options, TimeSpan.FromSeconds(takes));

@@ -105,12 +105,12 @@ public sealed class HoldGuardTests : IDisposable
         {
             clock.Pass(TimeSpan.FromSeconds(1));
         }
-        Assert.Contains("dmsetup is not there): install bash", Assert.Single(log), StringComparison.Ordinal);
+        Assert.Contains("dmsetup not found): install bash", Assert.Single(log), StringComparison.Ordinal);
 
         WriteDmsetup();
         clock.Pass(TimeSpan.FromSeconds(1));
         clock.Pass(TimeSpan.FromSeconds(1));
-        Assert.Contains("another one watches now", log[^1], StringComparison.Ordinal);
+        Assert.Contains("a new one has been started", log[^1], StringComparison.Ordinal);
         Assert.Equal(2, log.Count);
         guard.Leave();
         await guard.Ended;
@@ -143,7 +143,7 @@ public sealed class HoldGuardTests : IDisposable
     public void Without_its_tools_it_is_refused()
     {
         var refusal = Assert.Throws<Refusal>(() => HoldGuard.Start(TimeSpan.FromSeconds(1), Lock, "LVM-GROUP", () => true, TimeProvider.System, log, "no-dmsetup"));
-        Assert.Contains("(no-dmsetup is not there): install bash", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("(no-dmsetup not found): install bash", refusal.Message, StringComparison.Ordinal);
     }
 
     HoldGuard Start(TimeProvider? clock = null, bool lives = true)

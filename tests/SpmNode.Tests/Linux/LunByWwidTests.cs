@@ -31,7 +31,7 @@ public sealed class LunByWwidTests : IDisposable
         Put("sda/device/wwid", "naa.5000c50015ea71ab");
         Put("dm-1/dm/uuid", "LVM-" + Wwid);
         Put("loop0/size", "0");
-        Assert.Contains("no device of this host has the WWID", Assert.Throws<Refusal>(Find).Message);
+        Assert.Contains("no device on this host has the WWID", Assert.Throws<Refusal>(Find).Message);
         Assert.Throws<Refusal>(() => new LunByWwid(root).PathOf("wwid:"));
         Put("nvme0n1/wwid", "eui.0025385b21404321");
         Assert.Equal("/dev/nvme0n1", new LunByWwid(root).PathOf("wwid:20025385b21404321"));

@@ -43,7 +43,7 @@ public sealed class MultipathDaemonTests : IDisposable
             await ReadCommandAsync(stream);
             await stream.WriteAsync(BitConverter.GetBytes(ulong.MaxValue));
         }, TestContext.Current.CancellationToken);
-        Assert.Contains("an answer of", Assert.IsType<QueueLimit.Unknown>(await AskAsync()).Why);
+        Assert.Contains("a reply of", Assert.IsType<QueueLimit.Unknown>(await AskAsync()).Why);
         await serving;
     }
 

@@ -45,6 +45,7 @@ public class VolumeDeviceTests
     {
         using var file = new ScratchFile(64 * Block);
         using var loop = new LoopDevice(file, 512);
-        Assert.Contains("are needed", Assert.Throws<IOException>(() => new LocalFiles().Open(loop.Path, readOnly: true, 65 * Block)).Message);
+        Assert.Contains("are required", Assert.Throws<IOException>(() =>
+            new LocalFiles().Open(loop.Path, readOnly: true, 65 * Block)).Message);
     }
 }

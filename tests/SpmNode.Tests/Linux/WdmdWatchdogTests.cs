@@ -37,7 +37,8 @@ public sealed class WdmdWatchdogTests
         Assert.Null(asked.Prepare(Of(30)));
         using var older = new FakeWdmd(opensWhenAsked: false);
         using var told = Client(older);
-        Assert.Contains("up to 140 s after its last renewal; others take over after 110 s", told.Prepare(Of(30)), StringComparison.Ordinal);
+        Assert.Contains("up to 140 s after its last renewal; other hosts take over after 110 s", told.Prepare(Of(30)),
+            StringComparison.Ordinal);
     }
 
     [Theory]

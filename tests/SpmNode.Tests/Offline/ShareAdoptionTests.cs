@@ -51,7 +51,7 @@ public sealed class ShareAdoptionTests
         using (new FileStream(share.At("dom_md/ids"), FileMode.Open, FileAccess.Read, FileShare.None))
         {
             var refusal = await Assert.ThrowsAsync<Refusal>(() => LunAccess.AdoptDirectoryAsync(share.Path, Quick, default));
-            Assert.Contains("oVirt leads this domain", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains("oVirt manages this domain", refusal.Message, StringComparison.Ordinal);
         }
         Assert.Equal(before, share.Snapshot());
     }

@@ -93,7 +93,7 @@ public sealed class AdoptionTests
         term.Zeroing = () => host.DiesAfter = host.Writes;
         await Assert.ThrowsAnyAsync<Exception>(() => term.CreateAsync(new(1, Guid.NewGuid(), 1), TestTerm.Request(Guid.NewGuid(), "raw") with { NoZero = false }));
         var refused = await Assert.ThrowsAsync<Refusal>(async () => await OfflineRelease.CommitAsync(lun, await PoolDomain.OpenAsync(lun), Ports, TestDomain.Fence(3)));
-        Assert.Contains("operations are not ended", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("operations are not complete", refused.Message, StringComparison.Ordinal);
         Assert.IsType<PoolDomain>(await StorageDomain.OpenAnyAsync(lun));
     }
 

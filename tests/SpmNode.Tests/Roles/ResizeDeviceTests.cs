@@ -99,7 +99,7 @@ public sealed class ResizeDeviceTests
     {
         var (first, second) = await PreparedAsync();
         using var less = new LunSet(first.Resized(12 * Gib), new ScriptedFinder(), TimeProvider.System);
-        Assert.Contains("not seen", (await Assert.ThrowsAsync<Refusal>(() => ResizeAsync(less, 11))).Message, StringComparison.Ordinal);
+        Assert.Contains("not visible", (await Assert.ThrowsAsync<Refusal>(() => ResizeAsync(less, 11))).Message, StringComparison.Ordinal);
 
         using var whole = Set(first.Resized(12 * Gib), second);
         var copies = (await whole.ReadGroupAsync()).Copies;
@@ -107,7 +107,8 @@ public sealed class ResizeDeviceTests
         var behind = first.Resized(12 * Gib);
         behind.Poke(copies[1].AreaOffsetBytes, new byte[512]);
         using var differing = Set(behind, second);
-        Assert.Contains("not both current", (await Assert.ThrowsAsync<Refusal>(() => ResizeAsync(differing, 11))).Message, StringComparison.Ordinal);
+        Assert.Contains("metadata copies is not current", (await Assert.ThrowsAsync<Refusal>(() => ResizeAsync(differing, 11))).Message,
+            StringComparison.Ordinal);
     }
 
     /// <summary>Two devices without a free extent.</summary>

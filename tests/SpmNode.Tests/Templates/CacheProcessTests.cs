@@ -72,7 +72,8 @@ public sealed partial class CacheProcessTests : IAsyncDisposable
     public async Task When_all_is_there_the_template_is_not_needed_any_more()
     {
         await processes.ServeAsync(template, TestContext.Current.CancellationToken);
-        await AsyncWait.UntilAsync(() => File.Exists(Path.Combine(scratch.Beside("run"), $"{template.Uuid}.log")) && Log.Contains("not needed any more"));
+        await AsyncWait.UntilAsync(() => File.Exists(Path.Combine(scratch.Beside("run"), $"{template.Uuid}.log"))
+            && Log.Contains("no longer needed"));
         Assert.True(Owner().Signal(Native.SIGKILL));
         File.Delete(Image);
         Assert.Equal("Images are identical.", Compare(AddressOf(await processes.ServeAsync(template, TestContext.Current.CancellationToken))));

@@ -73,9 +73,9 @@ public sealed class DiskTemplateTests
     [InlineData("file://{0}/disk", "qcow2", RefusalCode.Conflict, "cannot be read as qcow2")]
     [InlineData("file://{0}/part", "qcow2", RefusalCode.Conflict, "backing file")]
     [InlineData("nbd+unix:///x?socket={0}/missing", "raw", RefusalCode.Unavailable, "cannot be reached")]
-    [InlineData("nbd+unix:///other?socket={1}", "raw", RefusalCode.Unavailable, "refuses export 'other'")]
+    [InlineData("nbd+unix:///other?socket={1}", "raw", RefusalCode.Unavailable, "refused export 'other'")]
     [InlineData("nbd+unix:///disk?socket={1}", "vmdk", RefusalCode.Conflict, "cannot be read as vmdk")]
-    [InlineData("nbd://127.0.0.1:{2}/disk", "raw", RefusalCode.Unavailable, "could not be read to its end")]
+    [InlineData("nbd://127.0.0.1:{2}/disk", "raw", RefusalCode.Unavailable, "could not be read completely")]
     [Trait("suite", "local")]
     public async Task What_is_not_there_or_not_what_was_declared_is_refused_by_its_address(string address, string format, RefusalCode code, string why)
     {

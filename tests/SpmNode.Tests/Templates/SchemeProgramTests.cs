@@ -37,8 +37,8 @@ public sealed class SchemeProgramTests
     }
 
     [Theory]
-    [InlineData("echo no such share for $2 >&2; exit 3", "ended with 3: no such share for my+disks://***@host")]
-    [InlineData("exit 1", "ended with 1 and said nothing")]
+    [InlineData("echo no such share for $2 >&2; exit 3", "exited with 3: no such share for my+disks://***@host")]
+    [InlineData("exit 1", "exited with 1 and printed no error")]
     [InlineData("true", "printed nothing")]
     [InlineData("echo disk", "printed 'disk'")]
     [InlineData("echo http://x/", "printed 'http://x/'")]

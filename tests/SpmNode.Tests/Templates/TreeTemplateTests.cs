@@ -54,15 +54,15 @@ public sealed class TreeTemplateTests
 
     public static TheoryData<string, string, TarEntry[]> Bad => new()
     {
-        { "climbs", "'../x' would lie outside", [File("../x")] },
+        { "climbs", "'../x' would be extracted outside", [File("../x")] },
         { "climbs later", "outside", [File("a/../../x")] },
-        { "absolute", "'/etc/x' would lie outside", [File("/etc/x")] },
-        { "link out", "leads out of the tree, to '../../x'", [Link("a/b", TarEntryType.SymbolicLink, "../../x")] },
-        { "hard link out", "leads out of the tree", [Link("a", TarEntryType.HardLink, "../x")] },
-        { "hard link to the host", "leads out of the tree", [Link("a", TarEntryType.HardLink, "/etc/passwd")] },
+        { "absolute", "'/etc/x' would be extracted outside", [File("/etc/x")] },
+        { "link out", "points outside the tree, to '../../x'", [Link("a/b", TarEntryType.SymbolicLink, "../../x")] },
+        { "hard link out", "points outside the tree", [Link("a", TarEntryType.HardLink, "../x")] },
+        { "hard link to the host", "points outside the tree", [Link("a", TarEntryType.HardLink, "/etc/passwd")] },
         { "device", "--allow-devices", [File("dev/sda", TarEntryType.BlockDevice)] },
         { "one name for all", "one name for all", [new PaxGlobalExtendedAttributesTarEntry([new("path", "../x")])] },
-        { "the tree is a link", "stands for the tree itself", [Link("./", TarEntryType.SymbolicLink, "/etc")] },
+        { "the tree is a link", "root of the tree is not a directory", [Link("./", TarEntryType.SymbolicLink, "/etc")] },
     };
 
     [Theory]
@@ -102,15 +102,15 @@ public sealed class TreeTemplateTests
     }
 
     [Theory]
-    [InlineData("head -c 700 small.tar > bad", "cut off")]
-    [InlineData("head -c 2048 small.tar > bad", "cut off")]
-    [InlineData("gzip -c small.tar | head -c 100 > bad", "cut off")]
-    [InlineData("xz -c small.tar | head -c 100 > bad", "cut off")]
+    [InlineData("head -c 700 small.tar > bad", "truncated")]
+    [InlineData("head -c 2048 small.tar > bad", "truncated")]
+    [InlineData("gzip -c small.tar | head -c 100 > bad", "truncated")]
+    [InlineData("xz -c small.tar | head -c 100 > bad", "truncated")]
     [InlineData("gzip -c small.tar > bad; printf XXXX | dd of=bad bs=1 seek=$(($(stat -c %s bad) - 8)) conv=notrunc", "damaged")]
-    [InlineData("head -c 5000 /dev/urandom | tr '\\000\\037\\375\\050' x > bad", "is no archive")]
-    [InlineData("head -c 5000 /dev/urandom | gzip > bad", "is no archive")]
-    [InlineData("seq 9999 > bad", "is no archive")]
-    [InlineData("echo short > bad", "cut off")]
+    [InlineData("head -c 5000 /dev/urandom | tr '\\000\\037\\375\\050' x > bad", "is not an archive")]
+    [InlineData("head -c 5000 /dev/urandom | gzip > bad", "is not an archive")]
+    [InlineData("seq 9999 > bad", "is not an archive")]
+    [InlineData("echo short > bad", "truncated")]
     [InlineData("head -c 10240 /dev/zero > bad", "neither sbin/init nor bin/sh")]
     [InlineData("tar -cf bad small.tar", "neither sbin/init nor bin/sh")]
     [InlineData("mkdir -p tree/bin; touch tree/bin/sh; tar -cf bad tree", "'tar -C tree -c .'")]

@@ -30,7 +30,7 @@ static unsafe class BtrfsCalls
     /// <summary>Of the root directory of every subvolume.</summary>
     const ulong SubvolumeInode = 256;
 
-    public static void Create(string path) => Name(SubvolumeCreate, path, 0, $"{path} cannot be made");
+    public static void Create(string path) => Name(SubvolumeCreate, path, 0, $"{path} cannot be created");
 
     public static void Snapshot(string from, string to)
     {
@@ -63,7 +63,8 @@ static unsafe class BtrfsCalls
     {
         using var folder = new Folder(path);
         ulong flags;
-        return Libc.ioctl(folder.Descriptor, GetFlags, &flags) == 0 ? (flags & ReadOnlyFlag) != 0 : throw Failed(Marshal.GetLastPInvokeError(), $"{path} cannot be looked at");
+        return Libc.ioctl(folder.Descriptor, GetFlags, &flags) == 0 ? (flags & ReadOnlyFlag) != 0
+            : throw Failed(Marshal.GetLastPInvokeError(), $"{path} cannot be examined");
     }
 
     public static void SetReadOnly(string path, bool readOnly)
@@ -94,7 +95,7 @@ static unsafe class BtrfsCalls
                 return;
             }
         }
-        throw Failed(Marshal.GetLastPInvokeError(), $"{folder} cannot be set to be written in place");
+        throw Failed(Marshal.GetLastPInvokeError(), $"copy-on-write cannot be disabled for {folder}");
     }
 
     public static bool IsWrittenInPlace(string path)
@@ -111,11 +112,11 @@ static unsafe class BtrfsCalls
         var quota = stackalloc ulong[2] { EnableQuota, 0 };
         if (Libc.ioctl(folder.Descriptor, QuotaControl, quota) != 0 && Marshal.GetLastPInvokeError() is var errno and not Errno.EEXIST)
         {
-            throw Failed(errno, $"{path} gets no limit, since its file system does not count");
+            throw Failed(errno, $"cannot set a limit on {path}, because quotas cannot be enabled on its file system");
         }
         if (!TryLimit(folder, path, (ulong)bytes))
         {
-            throw Failed(Marshal.GetLastPInvokeError(), $"{path} gets no limit");
+            throw Failed(Marshal.GetLastPInvokeError(), $"cannot set a limit on {path}");
         }
     }
 
@@ -143,7 +144,7 @@ static unsafe class BtrfsCalls
         arguments[0] = slots;
         if (Libc.ioctl(folder.Descriptor, SpaceInfo, arguments) != 0)
         {
-            throw Failed(Marshal.GetLastPInvokeError(), $"{path}: its space cannot be read");
+            throw Failed(Marshal.GetLastPInvokeError(), $"{path}: its space usage cannot be read");
         }
         var found = new List<SpaceUse>();
         for (var i = 0UL; i < Math.Min(arguments[1], slots); i++)
@@ -159,7 +160,8 @@ static unsafe class BtrfsCalls
         var arguments = stackalloc ulong[ArgumentBytes / sizeof(ulong)];
         new Span<ulong>(arguments, ArgumentBytes / sizeof(ulong)).Clear();
         arguments[1] = SubvolumeInode;
-        return Libc.ioctl(folder.Descriptor, InodeLookup, arguments) == 0 ? arguments[0] : throw Failed(Marshal.GetLastPInvokeError(), $"{path} is no subvolume");
+        return Libc.ioctl(folder.Descriptor, InodeLookup, arguments) == 0 ? arguments[0] : throw Failed(Marshal.GetLastPInvokeError(),
+            $"{path} is not a subvolume");
     }
 
     static void Name(nuint request, string path, int source, string what)
@@ -183,8 +185,9 @@ static unsafe class BtrfsCalls
 
     static Exception Failed(int errno, string what) => errno switch
     {
-        Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or make the file system larger."),
-        Errno.EPERM or Errno.EACCES or Errno.EROFS => Refusal.Unavailable($"{what}: {Errno.Text(errno)}. Run this as root, on a file system that is mounted for writing."),
+        Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or enlarge the file system."),
+        Errno.EPERM or Errno.EACCES or Errno.EROFS => Refusal.Unavailable(
+            $"{what}: {Errno.Text(errno)}. Run this as root, on a file system that is mounted read-write."),
         Errno.ENOTTY => Refusal.Unsupported($"{what}: it is not on btrfs."),
         _ => new IOException($"{what}: {Errno.Text(errno)}.", errno),
     };

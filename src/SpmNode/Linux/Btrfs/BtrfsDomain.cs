@@ -19,17 +19,19 @@ static class BtrfsDomain
     {
         if (options.Settings.Homes is { } given && (!Path.IsPathRooted(given) || !Directory.Exists(given)))
         {
-            throw Refusal.Invalid($"--homes {given}: give the whole path of a directory that exists.");
+            throw Refusal.Invalid($"--homes {given}: specify the absolute path of an existing directory.");
         }
         var later = options.Device is { } device ? await MakeFileSystemAsync(path, device, options.Wipe) : null;
         if (!Directory.Exists(path))
         {
-            throw Refusal.Invalid($"the directory {path} does not exist. Make it on btrfs, or give --device DEV for a new file system there.");
+            throw Refusal.Invalid(
+                $"the directory {path} does not exist. Create it on btrfs, or use --device DEV to create a new file system there.");
         }
         var mount = ShareMount.Of(path);
         if (mount.FileSystem != "btrfs")
         {
-            throw Refusal.Conflict($"{path} is on {mount.FileSystem}. Give a directory on btrfs, or --device DEV: that makes a new file system on it and mounts it at {path}.");
+            throw Refusal.Conflict($"{path} is on {mount.FileSystem}. Specify a directory on btrfs, "
+                + $"or use --device DEV to create a new file system on that device and mount it at {path}.");
         }
         if (mount.Options.Contains("ro"))
         {
@@ -37,12 +39,13 @@ static class BtrfsDomain
         }
         if (options.Settings.Homes is { } homes && ShareMount.Of(homes).Point == mount.Point)
         {
-            throw Refusal.Invalid($"--homes {homes} is on the same disk as the domain: what must not be lost belongs on another file system, such as a share.");
+            throw Refusal.Invalid($"--homes {homes} is on the same disk as the domain: "
+                + "data that must not be lost belongs on another file system, such as a share.");
         }
         var places = new BtrfsPlaces(path);
         if (File.Exists(places.Domain))
         {
-            throw Refusal.Conflict($"{path} has a domain already. 'spm domain remove --domain {path} --yes' removes it.");
+            throw Refusal.Conflict($"{path} already contains a domain. 'spm domain remove --domain {path} --yes' removes it.");
         }
         places.Folders.ToList().ForEach(folder => Directory.CreateDirectory(folder));
         var kept = new KeptVolumes(options.Uuid, options.Kept);
@@ -68,7 +71,8 @@ static class BtrfsDomain
         {
             if (volume.Use != VolumeUse.None || await store.FindUserAsync(volume) is not null)
             {
-                throw Refusal.Conflict($"{path}: the domain is not removed: volume {LocalDescription.Called(volume.Notes)} is in use on this host. Deactivate it first.");
+                throw Refusal.Conflict($"{path}: cannot remove the domain: "
+                    + $"volume {LocalDescription.Called(volume.Notes)} is in use on this host. Deactivate it first.");
             }
         }
         var places = new BtrfsPlaces(path);
@@ -89,16 +93,19 @@ static class BtrfsDomain
         Directory.CreateDirectory(path);
         if (Directory.EnumerateFileSystemEntries(path).Any())
         {
-            throw Refusal.Conflict($"{path} is not empty, and a file system that is mounted there would hide what is in it. Give a new directory.");
+            throw Refusal.Conflict(
+                $"{path} is not empty, and mounting a file system there would hide its contents. Specify a new directory.");
         }
         var (code, _, complaint) = await HostTool.AskAsync(Package, "mkfs.btrfs", ["-q", .. wipe ? (string[])["-f"] : [], device]);
         if (code != 0)
         {
             throw Refusal.Conflict(complaint.Contains("-f", StringComparison.Ordinal)
-                ? $"{device} has something on it already. 'wipefs {device}' says what; --wipe overwrites it." : $"{device} gets no file system: {complaint.Trim().ReplaceLineEndings(" ")}");
+                ? $"{device} already contains data. 'wipefs {device}' lists the signatures; --wipe overwrites them."
+                    : $"cannot create a file system on {device}: {complaint.Trim().ReplaceLineEndings(" ")}");
         }
         await HostTool.RunAsync("mount", "mount", "-t", "btrfs", "-o", "noatime", device, path);
         var uuid = (await HostTool.RunAsync("util-linux", "blkid", "-s", "UUID", "-o", "value", device)).Trim();
-        return $"{device} is mounted at {path} until this host restarts. This line in /etc/fstab keeps it so:\nUUID={uuid} {path} btrfs noatime 0 0";
+        return $"{device} is mounted at {path} until this host reboots. To make the mount persistent, "
+            + $"add this line to /etc/fstab:\nUUID={uuid} {path} btrfs noatime 0 0";
     }
 }

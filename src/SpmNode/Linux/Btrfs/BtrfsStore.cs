@@ -188,7 +188,9 @@ sealed class BtrfsStore : ILocalStore
         var total = spaces.Where(space => space.IsMetadata).Sum(space => space.TotalBytes);
         var used = spaces.Sum(space => space.IsReserve ? space.TotalBytes : space.IsMetadata ? space.UsedBytes : 0);
         string[] warnings = used * 100 >= total * 80 && drive.TotalSize - spaces.Sum(space => space.RawBytes) < Math.Min(LeastUnassigned, drive.TotalSize / 5)
-            ? [$"{places.Root} has used {SizeText.Format(used)} of {SizeText.Format(total)} for metadata and cannot set more aside, although {SizeText.Format(drive.AvailableFreeSpace)} are free for data: run 'btrfs balance start -dusage=20 {places.Root}' before it is full. If that finds no space, delete volumes first"] : [];
+            ? [$"{places.Root} has used {SizeText.Format(used)} of {SizeText.Format(total)} for metadata and cannot allocate more, "
+                + $"although {SizeText.Format(drive.AvailableFreeSpace)} is free for data: run 'btrfs balance start -dusage=20 "
+                + $"{places.Root}' before it fills up. If the balance runs out of space, delete volumes first"] : [];
         return new StoreSpace(drive.TotalSize, drive.AvailableFreeSpace, warnings);
     });
 
@@ -199,7 +201,10 @@ sealed class BtrfsStore : ILocalStore
     [
         .. ((string[])[places.Bases, places.Volumes]).SelectMany(Directory.EnumerateFileSystemEntries).Where(path => !BtrfsTable.IsVolume(path)).Select(path =>
         {
-            var found = new GarbageItem("volume", path, Guid.TryParseExact(Path.GetFileName(path), "D", out _) ? "a plain directory or file where a subvolume belongs" : "its name is no volume's", "remove it with all that is in it");
+            var found = new GarbageItem("volume", path, Guid.TryParseExact(Path.GetFileName(path), "D", out _)
+                ? "a plain directory or file where a subvolume is expected"
+                : "its name is not a volume uuid",
+                "remove it and its contents");
             if (!remove)
             {
                 return found;
@@ -257,7 +262,8 @@ sealed class BtrfsStore : ILocalStore
     const UnixFileMode TreeMode = OwnersOnly | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
     static BtrfsDomainNotes NotesOf(BtrfsPlaces places) => NotesText.Read<BtrfsDomainNotes>(places.Domain) is var notes && notes.Version > BtrfsDomainNotes.CurrentVersion
-        ? throw Refusal.Unsupported($"{places.Root} was made by a later version of this program (format {notes.Version}): use that one.") : notes;
+        ? throw Refusal.Unsupported(
+            $"{places.Root} was created by a later version of this program (format {notes.Version}): use that version.") : notes;
 
     async Task<IVolumeDraft> DraftAsync(VolumeNotes wanted, Action<string> make)
     {
@@ -292,7 +298,7 @@ sealed class BtrfsStore : ILocalStore
         return read;
     }
 
-    BtrfsEntry Owned(Guid volume) => owner is null ? throw new InvalidOperationException("whoever does not own a store only reads it")
+    BtrfsEntry Owned(Guid volume) => owner is null ? throw new InvalidOperationException("only the owner of a store can change it")
         : entries.GetValueOrDefault(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
     /// <summary>What was being made is nobody's; a template that was just published may still be writable, or beside the volume that it was.</summary>

@@ -76,11 +76,12 @@ sealed class BtrfsTable(BtrfsPlaces places, string boot)
     {
         var (place, disk) = (places.Place(entry.Notes.Uuid, entry.Notes.IsTemplate), places.PathOf(entry.Notes));
         var problem = entry.Problem
-            ?? (entry.Notes.IsTemplate && !BtrfsCalls.IsReadOnly(place) ? "a template that can be written" : null)
-            ?? (entry.Notes.Content == VolumeContent.Tree ? Directory.Exists(disk) ? null : $"{disk} is not there"
-                : !File.Exists(disk) ? $"{disk} is not there"
+            ?? (entry.Notes.IsTemplate && !BtrfsCalls.IsReadOnly(place) ? "the template is writable" : null)
+            ?? (entry.Notes.Content == VolumeContent.Tree ? Directory.Exists(disk) ? null : $"{disk} does not exist"
+                : !File.Exists(disk) ? $"{disk} does not exist"
                 : new FileInfo(disk).Length != entry.Notes.SizeBytes ? $"its file has {new FileInfo(disk).Length} bytes, not {entry.Notes.SizeBytes}"
-                : BtrfsCalls.IsWrittenInPlace(disk) ? null : "its file is not written in place, so it has checksums that a guest can make wrong");
+                : BtrfsCalls.IsWrittenInPlace(disk) ? null
+                    : "its file is copy-on-write, so it has checksums that guest writes can invalidate");
         return new Finding(problem is null, "volume", problem is null ? entry.Notes.Name : $"{entry.Notes.Name}: {problem}");
     }
 

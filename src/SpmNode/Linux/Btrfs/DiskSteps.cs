@@ -20,7 +20,7 @@ static class DiskSteps
     {
         if (Libc.renameat2(Libc.AT_FDCWD, one, Libc.AT_FDCWD, other, Libc.RENAME_EXCHANGE) != 0)
         {
-            throw new IOException($"{one} cannot take the place of {other}: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+            throw new IOException($"{one} cannot be exchanged with {other}: {Errno.Text(Marshal.GetLastPInvokeError())}.");
         }
         Flush(Path.GetDirectoryName(other)!);
     }
@@ -32,7 +32,7 @@ static class DiskSteps
         _ = descriptor < 0 ? 0 : Libc.close(descriptor);
         if (failed != 0)
         {
-            throw new IOException($"{folder} cannot be made durable: {Errno.Text(failed)}.");
+            throw new IOException($"{folder} cannot be synced to disk: {Errno.Text(failed)}.");
         }
     }
 
@@ -52,8 +52,10 @@ static class DiskSteps
             if (Libc.fallocate(descriptor, 0, at, Math.Min(step, sizeBytes - at)) != 0)
             {
                 var errno = Marshal.GetLastPInvokeError();
-                throw errno is Errno.ENOSPC or Errno.EDQUOT ? Refusal.NoSpace($"the disk does not get its {SizeText.Format(sizeBytes)}: {Errno.Text(errno)}. Delete volumes, or make the file system larger.")
-                    : new IOException($"the disk does not get its space: {Errno.Text(errno)}.");
+                throw errno is Errno.ENOSPC or Errno.EDQUOT
+                    ? Refusal.NoSpace($"cannot allocate {SizeText.Format(sizeBytes)} for the disk: {Errno.Text(errno)}. Delete volumes, "
+                        + "or enlarge the file system.")
+                    : new IOException($"cannot allocate space for the disk: {Errno.Text(errno)}.");
             }
             progress.Report(Math.Min(1, (double)(at + step) / sizeBytes));
         }

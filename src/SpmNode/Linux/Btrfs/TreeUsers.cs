@@ -29,7 +29,7 @@ static class TreeUsers
         {
             if (line.Length > 4 && (line[3].EndsWith("/" + suffix, StringComparison.Ordinal) || line[4].StartsWith(tree, StringComparison.Ordinal)))
             {
-                return $"what is mounted at {line[4]}";
+                return $"the mount at {line[4]}";
             }
         }
         return null;

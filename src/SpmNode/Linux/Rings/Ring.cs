@@ -34,7 +34,7 @@ sealed class Ring
         {
             var errno = Marshal.GetLastPInvokeError();
             queues.Dispose();
-            throw new IOException($"no eventfd for an io_uring: {Errno.Text(errno)}");
+            throw new IOException($"cannot create an eventfd for io_uring: {Errno.Text(errno)}");
         }
     }
 
@@ -86,7 +86,7 @@ sealed class Ring
         }
         catch (OutOfMemoryException)
         {
-            throw new IOException("this process may have no more threads");
+            throw new IOException("this process has reached its thread limit");
         }
         return started.Task.GetAwaiter().GetResult();
     }
@@ -97,7 +97,7 @@ sealed class Ring
     {
         if (current != this)
         {
-            throw new InvalidOperationException("An io_uring is used by another thread than its own.");
+            throw new InvalidOperationException("An io_uring is used by a thread that does not own it.");
         }
         calls.Add(call.Ticket = ++lastTicket, caller);
         queues.Add(call);

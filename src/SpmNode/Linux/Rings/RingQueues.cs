@@ -24,7 +24,8 @@ sealed unsafe class RingQueues : IDisposable
         descriptor = IsModern ? descriptor : SetUp(0, IORING_FEAT_NATIVE_WORKERS, out layout);
         if (descriptor < 0)
         {
-            throw new IOException(-descriptor == Errno.EOPNOTSUPP ? "io_uring of Linux 5.12 or later is needed" : $"the kernel refuses io_uring: {Errno.Text(-descriptor)}");
+            throw new IOException(-descriptor == Errno.EOPNOTSUPP ? "io_uring requires Linux 5.12 or later"
+                : $"the kernel refuses io_uring: {Errno.Text(-descriptor)}");
         }
         try
         {

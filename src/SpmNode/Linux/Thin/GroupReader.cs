@@ -45,7 +45,9 @@ sealed class GroupReader : IDisposable
             }
             // Its devices were exchanged, as pvmove and vgreduce do.
             await FindDevicesAsync();
-            return await TryReadAsync() ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another one"}. 'vgck {Name}' says what lvm2 finds.");
+            return await TryReadAsync()
+                ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "
+                    + $"Run 'vgck {Name}' for lvm2's diagnosis.");
         }
         finally
         {
@@ -81,15 +83,17 @@ sealed class GroupReader : IDisposable
         string Of(string field) => rows.Select(row => row.GetProperty(field).GetString()).FirstOrDefault(text => !string.IsNullOrEmpty(text)) ?? "";
         if (Of("vg_exported").Length > 0)
         {
-            throw Refusal.Conflict($"volume group {Name} is exported: 'vgimport {Name}' gives it to this host.");
+            throw Refusal.Conflict($"volume group {Name} is exported: import it on this host with 'vgimport {Name}'.");
         }
         if (Of("vg_partial").Length > 0)
         {
-            throw Refusal.Conflict($"volume group {Name} is partial: a device of it is missing. Connect it, or 'vgreduce --removemissing {Name}'.");
+            throw Refusal.Conflict(
+                $"volume group {Name} is partial: one of its devices is missing. Connect it, or run 'vgreduce --removemissing {Name}'.");
         }
         if (Of("vg_lock_type") is { Length: > 0 } and not "none" and var type)
         {
-            throw Refusal.Conflict($"volume group {Name} has the lock type {type}: several hosts use it. Give a group of this host alone.");
+            throw Refusal.Conflict(
+                $"volume group {Name} has lock type {type}: it is shared by several hosts. Specify a group that only this host uses.");
         }
         devices.ForEach(device => device.Dispose());
         devices = [.. rows.Select(row => row.GetProperty("pv_name").GetString()!).Distinct().Select(Open)];

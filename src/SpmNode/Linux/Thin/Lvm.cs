@@ -42,7 +42,7 @@ sealed class Lvm
     public static Refusal Refused(string what, string complaint) =>
         complaint.Contains("nsufficient free space", StringComparison.Ordinal) || complaint.Contains("nsufficient suitable", StringComparison.Ordinal) || complaint.Contains("ree extents", StringComparison.Ordinal)
             ? Refusal.NoSpace($"{what}: {complaint} Delete volumes, or add a device with 'vgextend'.")
-            : Refusal.Conflict($"{what}: lvm2 refused: {complaint}");
+            : Refusal.Conflict($"{what}: lvm2 failed: {complaint}");
 
     public static IEnumerable<string> Add(IEnumerable<string> tags) => tags.SelectMany(tag => (string[])["--addtag", tag]);
 

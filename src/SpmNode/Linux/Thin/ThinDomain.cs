@@ -27,10 +27,11 @@ static class ThinDomain
         var lvm = new Lvm();
         if ((await HostTool.AskAsync("lvm2", "vgs", name)).ExitCode == 0)
         {
-            throw Refusal.Conflict($"volume group {name} exists already: 'spm domain adopt --domain vg:{name} --pool-size SIZE' makes a domain beside what is in it, or give another name.");
+            throw Refusal.Conflict($"volume group {name} already exists: 'spm domain adopt --domain vg:{name} --pool-size SIZE' creates a "
+                + "domain alongside its contents; or choose another name.");
         }
         await PrepareAsync(options.Device, options.Wipe);
-        await lvm.RunAsync($"{options.Device} does not become a volume group", "vgcreate", "--metadatasize", "16m", name, options.Device);
+        await lvm.RunAsync($"cannot create a volume group on {options.Device}", "vgcreate", "--metadatasize", "16m", name, options.Device);
         try
         {
             using var reader = await GroupReader.OpenAsync(name);
@@ -53,7 +54,8 @@ static class ThinDomain
         var group = await reader.ReadAsync();
         if (group.Tags.FirstOrDefault(tag => tag is DomainTag.Ready or DomainTag.Unready || tag.StartsWith(DomainTag.Prefix, StringComparison.Ordinal)) is { } tag)
         {
-            throw Refusal.Conflict($"vg:{name} is a storage domain that hosts share (its tag {tag}), and lvm2 on one host must not change it. Give its device instead of vg:{name}.");
+            throw Refusal.Conflict($"vg:{name} is a shared storage domain (tag {tag}), which lvm2 on a single host must not change. "
+                + $"Specify its device instead of vg:{name}.");
         }
         var former = group.LogicalVolumes.Select(volume => (volume, Id: ThinTags.IdOf(volume.Tags, ThinTags.Pool))).FirstOrDefault(one => one.Id is not null);
         if (former.Id is { } uuid)
@@ -61,9 +63,12 @@ static class ThinDomain
             return new ThinAdoption(group, uuid, null, null, IsDone: ThinTags.IdOf(group.Tags, ThinTags.Domain) is not null);
         }
         var extent = group.ExtentSizeBytes;
-        var limit = ((limitBytes ?? throw Refusal.Invalid("give --pool-size: the most that the pool may take of the group, such as 100G.")) + extent - 1) / extent * extent;
+        var limit = ((limitBytes
+            ?? throw Refusal.Invalid("specify --pool-size: the maximum space that the pool may use in the group, "
+                + "such as 100G.")) + extent - 1) / extent * extent;
         return limit > group.FreeExtents * extent
-            ? throw Refusal.NoSpace($"vg:{name} has {SizeText.Format(group.FreeExtents * extent)} free, and --pool-size is {SizeText.Format(limit)}. Give less, or add a device with 'vgextend {name} DEVICE'.")
+            ? throw Refusal.NoSpace($"vg:{name} has {SizeText.Format(group.FreeExtents * extent)} free, "
+                + $"but --pool-size is {SizeText.Format(limit)}. Specify a smaller size, or add a device with 'vgextend {name} DEVICE'.")
             : new ThinAdoption(group, Guid.NewGuid(), NewThinPool.In(group, limit), limit, IsDone: false);
     }
 
@@ -90,11 +95,14 @@ static class ThinDomain
         await using var store = await ThinStore.OpenAsync(name, templates, null, stop);
         if ((await store.ListAsync()).FirstOrDefault(volume => volume.Notes.IsLinked) is { } linked)
         {
-            throw Refusal.Conflict($"vg:{name}: the domain is not released: lvm2 alone would show zeros where volume {LocalDescription.Called(linked.Notes)} reads from its template. 'spm volume collapse {linked.Name}' makes it independent first.");
+            throw Refusal.Conflict($"vg:{name}: cannot release the domain: lvm2 alone would return zeros where volume "
+                + $"{LocalDescription.Called(linked.Notes)} reads from its template. Make it independent first with 'spm volume collapse "
+                + $"{linked.Name}'.");
         }
         if (!yes)
         {
-            throw Refusal.Conflict($"vg:{name}: no node could serve domain {store.Uuid} afterwards; its {(await store.ListAsync()).Count} volumes would stay, as logical volumes. Give --yes to do it.");
+            throw Refusal.Conflict($"vg:{name}: no node could serve domain {store.Uuid} afterwards; "
+                + $"its {(await store.ListAsync()).Count} volumes would remain as logical volumes. Add --yes to release it.");
         }
         await RefuseUsedAsync(store, "released");
         await LeaveAsync(store, name);
@@ -112,7 +120,7 @@ static class ThinDomain
         }
         await RefuseUsedAsync(store, "removed");
         var group = await store.LookAsync();
-        await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} is as it was");
+        await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} was not changed");
         var pool = $"{name}/{group.Pool.Name}";
         // With the pool everything in it would go.
         var inside = await Lvm.ReportAsync("lvs", "lv_name", "-S", $"pool_lv={group.Pool.Name}", name);
@@ -127,18 +135,21 @@ static class ThinDomain
         }
         if (others.Count > 0)
         {
-            await store.Lvm.RunAsync($"{pool} keeps its tags", "lvchange", [.. Lvm.Remove(group.Pool.Tags), pool]);
-            return $"{pool} stays, because of volumes in it that are not the domain's: {string.Join(", ", others)}.";
+            await store.Lvm.RunAsync($"cannot remove the tags of {pool}", "lvchange", [.. Lvm.Remove(group.Pool.Tags), pool]);
+            return $"{pool} was kept, because it contains volumes that do not belong to the domain: {string.Join(", ", others)}.";
         }
         var rest = group.Group.LogicalVolumes.Where(volume => volume.IsVisible && volume.Name != group.Pool.Name && group.All.All(ours => ours.Name != volume.Name)).Select(volume => volume.Name).ToList();
         if (rest.Count > 0 || !group.Pool.Tags.Contains(OwnGroup))
         {
-            return $"volume group {name} stays{(rest.Count > 0 ? $", with what is not the domain's: {string.Join(", ", rest)}" : ": it was there before the domain")}.";
+            return $"volume group {name} was kept"
+                + (rest.Count > 0 ? $", with volumes that do not belong to the domain: {string.Join(", ", rest)}"
+                    : ": it existed before the domain")
+                + ".";
         }
         // The names in the metadata may be other disks' since the host was started again.
         var devices = await Lvm.ReportAsync("vgs", "pv_name", name);
-        await store.Lvm.RunAsync($"volume group {name} stays", "vgremove", name);
-        await store.Lvm.RunAsync("the label of its devices stays", "pvremove", devices);
+        await store.Lvm.RunAsync($"cannot remove volume group {name}", "vgremove", name);
+        await store.Lvm.RunAsync("cannot remove the labels from its devices", "pvremove", devices);
         return null;
     }
 
@@ -151,14 +162,17 @@ static class ThinDomain
 
     static async Task MakePoolAsync(Lvm lvm, VolumeGroup group, NewThinPool pool, Guid domain, IEnumerable<string> tags)
     {
-        await lvm.RunAsync($"vg:{group.Name} gets no thin pool", "lvcreate", pool.Arguments(group.Name, [ThinTags.Pool + domain, .. tags]));
+        await lvm.RunAsync($"cannot create a thin pool in vg:{group.Name}",
+            "lvcreate", pool.Arguments(group.Name, [ThinTags.Pool + domain, .. tags]));
         await JoinAsync(lvm, group.Name, domain);
     }
 
     /// <summary>Last: with this tag the domain is there.</summary>
-    static Task JoinAsync(Lvm lvm, string name, Guid domain) => lvm.RunAsync($"vg:{name} is no domain yet", "vgchange", "--addtag", ThinTags.Domain + domain, name);
+    static Task JoinAsync(Lvm lvm, string name, Guid domain) => lvm.RunAsync($"vg:{name} is not a domain yet",
+        "vgchange", "--addtag", ThinTags.Domain + domain, name);
 
-    static Task LeaveAsync(ThinStore store, string name) => store.Lvm.RunAsync($"vg:{name} is a domain as before", "vgchange", "--deltag", ThinTags.Domain + store.Uuid, name);
+    static Task LeaveAsync(ThinStore store, string name) => store.Lvm.RunAsync($"vg:{name} is still a domain",
+        "vgchange", "--deltag", ThinTags.Domain + store.Uuid, name);
 
     static async Task RefuseUsedAsync(ThinStore store, string done)
     {
@@ -166,7 +180,8 @@ static class ThinDomain
         {
             if (volume.Use != VolumeUse.None || await store.FindUserAsync(volume) is not null)
             {
-                throw Refusal.Conflict($"{store.Place}: the domain is not {done}: volume {LocalDescription.Called(volume.Notes)} is in use on this host. Deactivate it first.");
+                throw Refusal.Conflict($"{store.Place}: the domain cannot be {done}: "
+                    + $"volume {LocalDescription.Called(volume.Notes)} is in use on this host. Deactivate it first.");
             }
         }
     }
@@ -178,18 +193,20 @@ static class ThinDomain
     {
         if (!DeviceOpening.IsBlockDevice(device))
         {
-            throw Refusal.Invalid($"{device} is no block device. lvm2 needs a disk, a partition, or a loop device (losetup) over a file.");
+            throw Refusal.Invalid(
+                $"{device} is not a block device. lvm2 needs a disk, a partition, or a loop device (losetup) backed by a file.");
         }
         var (code, owner, _) = await HostTool.AskAsync("lvm2", "pvs", "--noheadings", "-o", "vg_name", device);
         if (code == 0 && owner.Trim() is { Length: > 0 } other)
         {
-            throw Refusal.Conflict($"{device} belongs to volume group {other}. 'spm domain adopt --domain vg:{other} --pool-size SIZE' makes a domain beside what is there; 'vgreduce' takes the device out.");
+            throw Refusal.Conflict($"{device} belongs to volume group {other}. 'spm domain adopt --domain vg:{other} --pool-size SIZE' "
+                + "creates a domain alongside its contents; 'vgreduce' removes the device from the group.");
         }
         DeviceOpening.RefuseUsed(device);
         var found = (await HostTool.RunAsync("util-linux", "wipefs", "--noheadings", "-O", "TYPE", device)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Distinct().ToList();
         if (found.Count > 0 && !wipe)
         {
-            throw Refusal.Conflict($"{device} has something on it already: {string.Join(", ", found)}. --wipe overwrites it.");
+            throw Refusal.Conflict($"{device} already contains data: {string.Join(", ", found)}. --wipe overwrites it.");
         }
         if (found.Count > 0)
         {

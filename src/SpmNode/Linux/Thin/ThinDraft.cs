@@ -34,7 +34,7 @@ sealed class ThinDraft : IVolumeDraft
         var before = group.Finished.FirstOrDefault(volume => volume.Notes.Uuid == notes.Uuid);
         if (before is not null && store.UserOf(group, before) is { } user)
         {
-            throw Refusal.Conflict($"volume {LocalDescription.Called(notes)} is as it was: it is in use by {user}. End that first.");
+            throw Refusal.Conflict($"volume {LocalDescription.Called(notes)} was not changed: it is in use by {user}. Stop that first.");
         }
         var final = name.StartsWith(ThinNames.Draft, StringComparison.Ordinal) ? ThinNames.Of(group.Group.Name, notes, group.HasName) : name;
         await store.RenameAsync(name, final);
@@ -44,7 +44,8 @@ sealed class ThinDraft : IVolumeDraft
         if (before is not null)
         {
             // From here on only its name is left to be taken over; guests are configured with it.
-            await store.Lvm.RunAsync($"the former state of {LocalDescription.Called(notes)} was not removed", "lvremove", store.NameOf(before));
+            await store.Lvm.RunAsync($"the previous state of {LocalDescription.Called(notes)} was not removed",
+                "lvremove", store.NameOf(before));
             await store.RenameAsync(final, before.Name);
         }
         return await store.PublishedAsync(notes);

@@ -46,7 +46,8 @@ sealed record ThinGroup(VolumeGroup Group, Guid Domain, LogicalVolume Pool, IRea
             return null;
         }
         var pool = group.LogicalVolumes.FirstOrDefault(volume => volume.Tags.Contains(ThinTags.Pool + domain))
-            ?? throw Refusal.Damaged($"vg:{group.Name} has no thin pool with the tag {ThinTags.Pool}{domain}: somebody removed it, or its tag. 'vgcfgrestore --list {group.Name}' shows what the group was before.");
+            ?? throw Refusal.Damaged($"vg:{group.Name} has no thin pool with the tag {ThinTags.Pool}{domain}: "
+                + $"the pool or its tag was removed. 'vgcfgrestore --list {group.Name}' lists earlier versions of the group.");
         return new ThinGroup(group, domain, pool, [.. group.LogicalVolumes.Select(ThinVolume.Of).OfType<ThinVolume>()]);
     }
 

@@ -18,7 +18,9 @@ sealed class ThinMaking(ThinStore store)
             var what = $"volume {LocalDescription.Called(notes)} was not created";
             if (notes.SizeBytes > group.FreeBytes)
             {
-                throw Refusal.NoSpace($"{what}: --preallocate needs {SizeText.Format(notes.SizeBytes)} of volume group {group.Group.Name}, and the domain may take {SizeText.Format(group.FreeBytes)} more of it. Leave it out: a thin volume takes what is written.");
+                throw Refusal.NoSpace($"{what}: --preallocate needs {SizeText.Format(notes.SizeBytes)} of volume group {group.Group.Name}, "
+                    + $"but the domain can use only {SizeText.Format(group.FreeBytes)} more. Omit it: "
+                    + "a thin volume uses only the space that is written.");
             }
             await store.Lvm.RunAsync(what, "lvcreate", ["-Wn", "-Zn", "-L", $"{notes.SizeBytes}b", "-n", name, .. tags, group.Group.Name]);
             await WholeVolumes.ZeroAsync(store.PathOf(name), notes.SizeBytes, progress, stop);
@@ -29,10 +31,11 @@ sealed class ThinMaking(ThinStore store)
     public async Task<ThinDraft> SnapshotAsync(StoredVolume from, VolumeNotes notes)
     {
         var origin = (await store.LookAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == from.Uuid) ?? throw Refusal.NotFound($"volume {from.Name} was deleted meanwhile.");
-        var what = $"no snapshot of {LocalDescription.Called(from.Notes)} was made";
+        var what = $"cannot create a snapshot of {LocalDescription.Called(from.Notes)}";
         if (origin.Notes.IsLinked)
         {
-            throw Refusal.Conflict($"{what}: it still reads from its template, which a snapshot would not. 'spm volume collapse {from.Name}' makes it independent first.");
+            throw Refusal.Conflict($"{what}: it still reads from its template, which a snapshot cannot do. "
+                + $"Make it independent first with 'spm volume collapse {from.Name}'.");
         }
         if (!origin.IsThin)
         {
@@ -43,7 +46,8 @@ sealed class ThinMaking(ThinStore store)
                     var changes = Math.Min(origin.Logical.SizeBytes, group.FreeBytes / group.Group.ExtentSizeBytes / 2 * group.Group.ExtentSizeBytes);
                     await store.Lvm.RunAsync(what, "lvcreate", ["-s", "-L", $"{Math.Max(changes, group.Group.ExtentSizeBytes)}b", "-n", name, .. tags, store.NameOf(origin)]);
                 })
-                : throw Refusal.Unsupported($"{what}: it has all its space of its own (--preallocate) and shares no blocks. 'spm volume export' and 'spm volume import' make a copy that does.");
+                : throw Refusal.Unsupported($"{what}: it is fully allocated (--preallocate) and cannot share blocks. "
+                    + "'spm volume export' and 'spm volume import' create a copy that can.");
         }
         return await DraftAsync(notes with { IsWhole = false }, isHidden: false, async (group, name, tags) =>
         {

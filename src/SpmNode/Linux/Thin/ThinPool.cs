@@ -35,14 +35,18 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
     {
         await StepAsync();
         var group = await look();
-        var state = StateOf(group) ?? throw Refusal.Unavailable($"{what}: the pool {group.Group.Name}/{group.Pool.Name} is not active. 'lvchange -ay {group.Group.Name}/{group.Pool.Name}' says why.");
+        var state = StateOf(group)
+            ?? throw Refusal.Unavailable($"{what}: the pool {group.Group.Name}/{group.Pool.Name} is not active. "
+                + $"'lvchange -ay {group.Group.Name}/{group.Pool.Name}' reports why.");
         if (Broken(group, state) is { } problem)
         {
             throw Refusal.Conflict($"{what}: {problem}.");
         }
         if (state.FreeBytes == 0)
         {
-            throw Refusal.NoSpace($"{what}: all {SizeText.Format(state.SizeBytes)} of the pool are used, and it can take {SizeText.Format(group.FreeBytes)} more of volume group {group.Group.Name}. Delete volumes, or add a device with 'vgextend'.");
+            throw Refusal.NoSpace($"{what}: all {SizeText.Format(state.SizeBytes)} of the pool is used, and it can grow by "
+                + $"{SizeText.Format(group.FreeBytes)} in volume group {group.Group.Name}. Delete volumes, "
+                + "or add a device with 'vgextend'.");
         }
         return group;
     }
@@ -70,15 +74,19 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
     public IReadOnlyList<string> Warnings(ThinGroup group, PoolState? state)
     {
         var (name, pool) = (group.Group.Name, $"{group.Group.Name}/{group.Pool.Name}");
-        return state is null ? [$"the pool {pool} is not active: 'lvchange -ay {pool}' says why"]
+        return state is null ? [$"the pool {pool} is not active: 'lvchange -ay {pool}' reports why"]
             : Broken(group, state) is { } problem ? [problem]
-            : failure is { } why ? [$"the pool {pool} cannot grow, and guests' writes fail once it is full: {why}"]
-            : IsLow(state) && group.FreeBytes == 0 ? [$"metadata of the pool {pool} take {SizeText.Format(state.UsedMetadata)} of {SizeText.Format(state.MetadataBytes)}, and volume group {name} has nothing left for them: 'vgextend {name} DEVICE', or delete volumes"]
+            : failure is { } why ? [$"the pool {pool} cannot grow, and guest writes will fail once it is full: {why}"]
+            : IsLow(state) && group.FreeBytes == 0 ? [$"the metadata of pool {pool} uses {SizeText.Format(state.UsedMetadata)} of "
+                + $"{SizeText.Format(state.MetadataBytes)}, and volume group {name} has no space left to extend it: "
+                + $"run 'vgextend {name} DEVICE', or delete volumes"]
             : [];
     }
 
     static string? Broken(ThinGroup group, PoolState state) => !state.NeedsCheck && state.IsWritable ? null
-        : $"the kernel does not write the metadata of pool {group.Group.Name}/{group.Pool.Name} any more{(state.NeedsCheck ? " (needs_check)" : "")}. End what uses its volumes, 'lvchange -an {group.Group.Name}/{group.Pool.Name}', then 'lvconvert --repair {group.Group.Name}/{group.Pool.Name}'";
+        : "the kernel no longer writes the metadata of pool "
+            + $"{group.Group.Name}/{group.Pool.Name}{(state.NeedsCheck ? " (needs_check)" : "")}. Stop everything that uses its volumes, "
+            + $"run 'lvchange -an {group.Group.Name}/{group.Pool.Name}', then 'lvconvert --repair {group.Group.Name}/{group.Pool.Name}'";
 
     static bool IsLow(PoolState state) => state.UsedMetadata * 100 >= state.MetadataBytes * MetadataPercent;
 
@@ -97,7 +105,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
             if (IsLow(state) && group.FreeBytes >= extent && state.MetadataBytes < MostMetadataBytes)
             {
                 var more = Math.Clamp(state.MetadataBytes / extent * extent, extent, Math.Max(extent, group.FreeBytes / 2 / extent * extent));
-                await lvm.RunAsync($"metadata of pool {pool} did not grow", "lvextend", "--poolmetadatasize", $"+{more}b", pool);
+                await lvm.RunAsync($"cannot extend the metadata of pool {pool}", "lvextend", "--poolmetadatasize", $"+{more}b", pool);
                 group = await look();
                 state = StateOf(group) ?? state;
             }
@@ -108,7 +116,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
                 if (target > group.Pool.SizeBytes)
                 {
                     var began = Stopwatch.GetTimestamp();
-                    await lvm.RunAsync($"pool {pool} did not grow", "lvextend", "-L", $"{target}b", pool);
+                    await lvm.RunAsync($"cannot extend pool {pool}", "lvextend", "-L", $"{target}b", pool);
                     latency = Stopwatch.GetElapsedTime(began);
                 }
             }
@@ -119,7 +127,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
             var canGrow = RoomOf(group, state) >= extent;
             if (canGrow == state.FailsWhenFull)
             {
-                await lvm.RunAsync($"pool {pool} is as it was", "lvchange", "--errorwhenfull", canGrow ? "n" : "y", pool);
+                await lvm.RunAsync($"pool {pool} was not changed", "lvchange", "--errorwhenfull", canGrow ? "n" : "y", pool);
             }
         }
         finally

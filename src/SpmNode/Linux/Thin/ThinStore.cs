@@ -44,7 +44,8 @@ class ThinStore : ILocalStore
 
     internal ThinPool Pool { get; }
 
-    internal DeviceMapper Kernel => kernel ?? throw Refusal.Unavailable($"{DeviceMapper.Control} cannot be opened: load the kernel's module dm_mod, and run this as root.");
+    internal DeviceMapper Kernel => kernel
+        ?? throw Refusal.Unavailable($"{DeviceMapper.Control} cannot be opened: load the dm_mod kernel module, and run this as root.");
 
     /// <summary>To look at: whoever owns it goes on.</summary>
     /// <param name="name">Of the volume group.</param>
@@ -97,7 +98,8 @@ class ThinStore : ILocalStore
     public async Task SetAsync(StoreSettings settings)
     {
         var group = await LookAsync();
-        await RetagAsync(group, group.Pool.Name, ThinGroup.TagsOf(group.Settings), ThinGroup.TagsOf(settings), "the domain is as it was");
+        await RetagAsync(group, group.Pool.Name, ThinGroup.TagsOf(group.Settings), ThinGroup.TagsOf(settings),
+            "the domain was not changed");
         await LookAsync();
     }
 
@@ -112,7 +114,8 @@ class ThinStore : ILocalStore
     public async Task RegisterAsync(VolumeNotes template)
     {
         var group = await LookAsync();
-        await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, template.Uuid), ThinTags.OfKnown(template), $"{LocalDescription.Called(template)} is not known");
+        await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, template.Uuid), ThinTags.OfKnown(template),
+            $"{LocalDescription.Called(template)} was not registered");
         kept.Keep(template);
     }
 
@@ -141,7 +144,7 @@ class ThinStore : ILocalStore
     public async Task NoteAsync(VolumeNotes notes)
     {
         var group = await LookAsync();
-        var what = $"{LocalDescription.Called(notes)} is described as before";
+        var what = $"the metadata of {LocalDescription.Called(notes)} was not changed";
         if (group.Finished.FirstOrDefault(one => one.Notes.Uuid == notes.Uuid) is not { } volume)
         {
             await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, notes.Uuid), ThinTags.OfKnown(notes), what);
@@ -205,7 +208,7 @@ class ThinStore : ILocalStore
     {
         if (!readOnly)
         {
-            await Pool.ReadyAsync($"volume {LocalDescription.Called(volume.Notes)} is not activated");
+            await Pool.ReadyAsync($"cannot activate volume {LocalDescription.Called(volume.Notes)}");
         }
         var (there, group) = (await RequireAsync(volume.Uuid), last);
         if (there.Notes.IsLinked)
@@ -216,7 +219,7 @@ class ThinStore : ILocalStore
         }
         if (Kernel.Find(group.MapOf(there.Logical)) is null)
         {
-            await Lvm.RunAsync($"volume {LocalDescription.Called(volume.Notes)} is not activated", "lvchange", "-ay", "-K", NameOf(there));
+            await Lvm.RunAsync($"cannot activate volume {LocalDescription.Called(volume.Notes)}", "lvchange", "-ay", "-K", NameOf(there));
         }
         // The kernel refuses writes then, whatever opens it.
         await HostTool.RunAsync("util-linux", "blockdev", readOnly ? "--setro" : "--setrw", PathOf(there.Name));
@@ -270,13 +273,14 @@ class ThinStore : ILocalStore
             {
                 continue;
             }
-            var found = new GarbageItem("creation", NameOf(left), "nobody makes it any more", "remove it");
+            var found = new GarbageItem("creation", NameOf(left), "its creation was abandoned", "remove it");
             var complaint = remove ? await Lvm.TryAsync("lvremove", NameOf(left)) : null;
             items.Add(remove ? found with { Outcome = complaint ?? "removed", Collected = complaint is null } : found);
         }
         // It may be a volume whose tags somebody changed: a person has to look at it.
         items.AddRange(group.Group.LogicalVolumes.Where(volume => volume.Tags.Any(tag => tag.StartsWith(ThinTags.Volume, StringComparison.Ordinal)) && ThinVolume.Of(volume) is null)
-            .Select(volume => new GarbageItem("volume", $"{reader.Name}/{volume.Name}", $"its tag {ThinTags.Volume} names no uuid", null)));
+            .Select(volume => new GarbageItem("volume", $"{reader.Name}/{volume.Name}",
+                $"its tag {ThinTags.Volume} does not contain a uuid", null)));
         return items;
     }
 
@@ -293,7 +297,9 @@ class ThinStore : ILocalStore
 
     internal string PathOf(string name) => $"/dev/{reader.Name}/{name}";
 
-    internal Task RenameAsync(string from, string to) => from == to ? Task.CompletedTask : Lvm.RunAsync($"{reader.Name}/{from} keeps its name", "lvrename", reader.Name, from, to);
+    internal Task RenameAsync(string from, string to) => from == to ? Task.CompletedTask
+        : Lvm.RunAsync($"cannot rename {reader.Name}/{from}",
+        "lvrename", reader.Name, from, to);
 
     /// <summary>Seen by everybody.</summary>
     internal async Task<StoredVolume> PublishedAsync(VolumeNotes notes)
@@ -315,7 +321,9 @@ class ThinStore : ILocalStore
         return new StoredVolume(volume.Notes, volume.IsThin ? MappedBytes(map?.Status) : volume.Logical.SizeBytes)
         {
             Use = uses.Of(volume.Notes.Uuid),
-            Problem = map is { Status: "Fail" } ? "the kernel cannot use its pool" : map is null && kernel is not null && !isHeld && volume.IsThin ? $"it is not mapped: 'lvchange -ay {NameOf(volume)}' says why" : null,
+            Problem = map is { Status: "Fail" } ? "the kernel cannot use its pool"
+                : map is null && kernel is not null && !isHeld && volume.IsThin
+                ? $"it is not mapped: 'lvchange -ay {NameOf(volume)}' reports why" : null,
         };
     }
 
@@ -333,5 +341,6 @@ class ThinStore : ILocalStore
     }
 
     static async Task<ThinGroup> DomainOf(GroupReader reader) => ThinGroup.Of(await reader.ReadAsync())
-        ?? throw Refusal.NotFound($"vg:{reader.Name} has no domain. 'spm domain adopt --domain vg:{reader.Name} --pool-size SIZE' makes one beside what is there.");
+        ?? throw Refusal.NotFound($"vg:{reader.Name} has no domain. 'spm domain adopt --domain vg:{reader.Name} --pool-size SIZE' creates "
+            + "one alongside its contents.");
 }

@@ -13,7 +13,8 @@ sealed class WholeVolumes(ThinStore store)
         var (more, free) = (sizeBytes - volume.Logical.SizeBytes, (await store.LookAsync()).FreeBytes);
         if (more > free)
         {
-            throw Refusal.NoSpace($"{what}: it needs {SizeText.Format(more)} more, and the domain may take {SizeText.Format(free)} of its volume group. Delete volumes, or add a device with 'vgextend'.");
+            throw Refusal.NoSpace($"{what}: it needs {SizeText.Format(more)} more, but the domain can use only {SizeText.Format(free)} of "
+                + "its volume group. Delete volumes, or add a device with 'vgextend'.");
         }
         string[] zeroed;
         await using (var draft = await store.MakeAsync(new VolumeNotes(Guid.NewGuid(), VolumeContent.Disk, more) { IsWhole = true }, new Progress<double>(), CancellationToken.None))
@@ -32,7 +33,8 @@ sealed class WholeVolumes(ThinStore store)
             var snapshots = await Lvm.ReportAsync("lvs", "lv_name", "-S", $"origin={volume.Name}", group.Group.Name);
             if (snapshots.Except(group.All.Select(ours => ours.Name)).FirstOrDefault() is { } theirs)
             {
-                throw Refusal.Conflict($"{what}: {group.Group.Name}/{theirs} is a snapshot of {volume.Name} that is not the domain's, and would be lost. Remove it with 'lvremove' first.");
+                throw Refusal.Conflict($"{what}: {group.Group.Name}/{theirs} is a snapshot of {volume.Name} that does not belong to the "
+                    + "domain, and would be lost. Remove it with 'lvremove' first.");
             }
         }
     }

@@ -29,7 +29,8 @@ sealed record CacheOrder(Guid Template, TemplateOrigin From, string Cache, strin
         }
         catch (Exception bad) when (bad is JsonException or IOException or UnauthorizedAccessException)
         {
-            throw Refusal.Invalid($"{path} does not say which template to serve: {bad.Message} 'spm volume activate' writes it, and starts this command itself.");
+            throw Refusal.Invalid($"{path} does not specify which template to serve: "
+                + $"{bad.Message} 'spm volume activate' writes this file and starts this command itself.");
         }
     }
 }

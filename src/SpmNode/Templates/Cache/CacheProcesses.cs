@@ -29,7 +29,9 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
 
     public async Task<string> ServeAsync(VolumeNotes template, CancellationToken stop)
     {
-        var order = new CacheOrder(template.Uuid, template.From ?? throw new InvalidOperationException("a template that was made here is here"), CacheOf(template.Uuid), SocketOf(template.Uuid));
+        var order = new CacheOrder(template.Uuid, template.From ?? throw new InvalidOperationException(
+            "a locally created template has no source to serve from"),
+            CacheOf(template.Uuid), SocketOf(template.Uuid));
         while (!await AnswersAsync(order, stop))
         {
             if (IsHeld(KeeperOf(template.Uuid)))
@@ -130,7 +132,9 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
             using var process = Process.Start(start)!;
             process.StandardInput.Close();
             var complaint = process.StandardError.ReadToEndAsync(stop);
-            return await process.StandardOutput.ReadLineAsync(stop) is not null ? null : (await complaint).Trim() is { Length: > 0 } said ? said : "the process that serves the template ended without a word.";
+            return await process.StandardOutput.ReadLineAsync(stop) is not null ? null : (await complaint).Trim() is { Length: > 0 } said
+                ? said
+                : "the process that serves the template exited without any output.";
         }
         catch (Win32Exception failed)
         {

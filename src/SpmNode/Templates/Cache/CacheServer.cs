@@ -55,7 +55,7 @@ static class CacheServer
             }
             catch (IOException)
             {
-                throw Refusal.Conflict($"another process serves template {order.Template} already: {LockOf(order.Cache)} is locked.");
+                throw Refusal.Conflict($"another process is already serving template {order.Template}: {LockOf(order.Cache)} is locked.");
             }
         }
     }
@@ -64,10 +64,11 @@ static class CacheServer
     {
         if (PieceFile.TryOpen(order.Cache, failed) is { } there)
         {
-            return there.Template == order.Template ? there : throw Refusal.Conflict($"{order.Cache} is of another template. Move it away.");
+            return there.Template == order.Template ? there
+                : throw Refusal.Conflict($"{order.Cache} belongs to another template. Move it away.");
         }
         var (size, edition) = await source.AskAsync((pieces, _) => Task.FromResult((pieces.SizeBytes, pieces.Edition)), stop);
         PieceFile.Create(order.Cache, order.Template, size, edition);
-        return PieceFile.TryOpen(order.Cache, failed) ?? throw new IOException($"{order.Cache} was just written, and does not read so.");
+        return PieceFile.TryOpen(order.Cache, failed) ?? throw new IOException($"{order.Cache} was just written, but cannot be read back.");
     }
 }

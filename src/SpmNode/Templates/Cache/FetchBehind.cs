@@ -44,7 +44,8 @@ sealed class FetchBehind(TemplateCache cache, PieceFile file, PieceSource source
             await file.WhenMarkedAsync();
         }
         await source.DisposeAsync();
-        log.LogInformation("template {Template}: all {Size} are on this host; where it came from is not needed any more", file.Template, SizeText.Format(file.SizeBytes));
+        log.LogInformation("template {Template}: all {Size} fetched to this host; its source is no longer needed",
+            file.Template, SizeText.Format(file.SizeBytes));
     }
 
     /// <summary>Pieces of which nothing has to be read; whole ones only, and behind the disk's own end there are zeros.</summary>

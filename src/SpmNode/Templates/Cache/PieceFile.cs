@@ -123,7 +123,7 @@ sealed class PieceFile : IDisposable
         for (var done = 0; done < buffer.Length;)
         {
             var count = await RandomAccess.ReadAsync(file, buffer[done..], dataOffset + offsetBytes + done);
-            done += count > 0 ? count : throw new IOException("the file that keeps the template became shorter: another program changed it.");
+            done += count > 0 ? count : throw new IOException("the template's cache file was truncated: another program changed it.");
         }
     }
 

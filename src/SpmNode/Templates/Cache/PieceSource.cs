@@ -94,8 +94,10 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         }
         await using (source)
         {
-            throw source.Pieces is null ? Refusal.Unsupported("the template's address gives it only as a whole: fetch it first, with 'spm template fetch'.")
-                : Refusal.Conflict($"there is another template at the address by now ({source.Pieces.Edition}, not {edition()}). Half of each would be neither: bring the old one back.");
+            throw source.Pieces is null
+                ? Refusal.Unsupported("the template's source does not support random access: fetch it first with 'spm template fetch'.")
+                : Refusal.Conflict($"the template at this address has changed ({source.Pieces.Edition}, not {edition()}). "
+                    + "The two versions cannot be mixed: restore the original.");
         }
     }
 

@@ -29,7 +29,7 @@ static class ArchiveCopy
             }
             if (!header.HasRightSum)
             {
-                throw new InvalidDataException("the sum of a header is wrong");
+                throw new InvalidDataException("a header has an invalid checksum");
             }
             if (header.Type is TarEntryType.GlobalExtendedAttributes)
             {
@@ -37,7 +37,7 @@ static class ArchiveCopy
                 var keys = new PaxRecords(data).Keys;
                 if (keys.Any(key => key is "path" or "linkpath" or "size" || key.StartsWith("GNU.", StringComparison.Ordinal)))
                 {
-                    return "it has one name for all files";
+                    return "a global header sets one name for all files";
                 }
                 await WriteExtensionAsync(archive, header, data, stop);
             }
@@ -45,7 +45,7 @@ static class ArchiveCopy
             {
                 if (!held.TryAdd(header.Type, (header, await ReadExtensionAsync(archive, header, stop))))
                 {
-                    throw new InvalidDataException("a file has two headers of one kind");
+                    throw new InvalidDataException("a file has two headers of the same type");
                 }
             }
             else if (await CopyFileAsync(archive, rules, header, held, stop) is { } why)
@@ -90,7 +90,7 @@ static class ArchiveCopy
     static async Task<byte[]> ReadExtensionAsync(ArchivePipe archive, TarHeader header, CancellationToken stop) =>
         header.Size <= LongestExtension
             ? (await archive.ReadAsync((int)TarHeader.Padded(header.Size), stop))[..(int)header.Size]
-            : throw new InvalidDataException($"the header of one file has more than {LongestExtension >> 20} MiB");
+            : throw new InvalidDataException($"the header of one file is larger than {LongestExtension >> 20} MiB");
 
     static Task WriteExtensionAsync(ArchivePipe archive, TarHeader header, byte[] data, CancellationToken stop) => archive.WriteAsync(
         (byte[])[.. header.WithSize(data.Length).Block, .. data, .. new byte[TarHeader.Padded(data.Length) - data.Length]], stop);

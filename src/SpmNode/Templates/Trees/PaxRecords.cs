@@ -35,12 +35,12 @@ sealed class PaxRecords
     /// <exception cref="InvalidDataException">It is no number.</exception>
     public long? Size => Text("size") is not { } digits ? null
         : long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var size) && size < 1L << 62 ? size
-        : throw new InvalidDataException("the size in an extended header is no number");
+        : throw new InvalidDataException("the size in an extended header is not a number");
 
     /// <exception cref="InvalidDataException">Versions of tar differ in what they make of the value.</exception>
     public string? Text(string key) => !values.TryGetValue(key, out var value) ? null
         : value.Length > 0 && !value.Contains((byte)0) ? Encoding.UTF8.GetString(value)
-        : throw new InvalidDataException($"the {key} in an extended header is empty or has a NUL");
+        : throw new InvalidDataException($"the {key} in an extended header is empty or contains a NUL");
 
     /// <summary>Records for the ACLs that <c>tar --xattrs</c> stored as attributes only: <c>tar --acls</c> would remove those.</summary>
     public byte[] MissingAcls() => Encoding.ASCII.GetBytes(MissingAcl("access") + MissingAcl("default"));
@@ -70,7 +70,7 @@ sealed class PaxRecords
             8 => $"group:{id}",
             16 => "mask:",
             32 => "other:",
-            _ => throw new InvalidDataException("an ACL has an entry of an unknown kind"),
+            _ => throw new InvalidDataException("an ACL has an entry of an unknown type"),
         };
         return $"{whose}:{string.Concat("rwx".Select((letter, at) => (entry[2] & (4 >> at)) == 0 ? '-' : letter))}";
     }

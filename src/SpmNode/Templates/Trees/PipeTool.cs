@@ -31,7 +31,8 @@ sealed class PipeTool : IAsyncDisposable
     {
         await Input.DisposeAsync();
         await process.WaitForExitAsync(stop);
-        return process.ExitCode == 0 ? null : await complaint.SentenceAsync(clock) is { Length: > 0 } said ? said : $"it ended with {process.ExitCode}";
+        return process.ExitCode == 0 ? null : await complaint.SentenceAsync(clock) is { Length: > 0 } said ? said
+            : $"it exited with {process.ExitCode}";
     }
 
     /// <summary>Whoever waits for it, or for its output, is woken.</summary>

@@ -33,7 +33,7 @@ sealed class TarHeader(byte[] block)
     /// <exception cref="InvalidDataException">It is no number.</exception>
     public long Size => block.AsSpan(SizeAt, SizeBytes) is [0x80, 0, 0, 0, < 0x40, ..] binary
         ? System.Buffers.Binary.BinaryPrimitives.ReadInt64BigEndian(binary[4..])
-        : Octal(block.AsSpan(SizeAt, SizeBytes)) ?? throw new InvalidDataException("the size in a header is no number");
+        : Octal(block.AsSpan(SizeAt, SizeBytes)) ?? throw new InvalidDataException("the size in a header is not a number");
 
     public static long Padded(long size) => (size + Bytes - 1) / Bytes * Bytes;
 

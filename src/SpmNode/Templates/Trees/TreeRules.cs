@@ -21,11 +21,11 @@ sealed class TreeRules(bool allowDevices)
         var typed = entry.Name;
         if (PartsOf(typed) is not { } parts || PartsOf(entry.StoredName) is null)
         {
-            return $"its file '{Readable(typed)}' would lie outside of the tree. Pack it with 'tar -C TREE -c .'";
+            return $"its file '{Readable(typed)}' would be extracted outside the tree. Create the archive with 'tar -C TREE -c .'";
         }
         if (parts.Count == 0 && entry.Type != TarEntryType.Directory)
         {
-            return "something else than a directory stands for the tree itself";
+            return "the root of the tree is not a directory";
         }
         Note(parts, entry.Type);
         return entry.Type switch
@@ -34,17 +34,19 @@ sealed class TreeRules(bool allowDevices)
             TarEntryType.HardLink => PartsOf(entry.LinkName) is { Count: > 0 } ? null : LeadsOut(typed, entry),
             TarEntryType.SymbolicLink => IsInside(parts.Count - 1, entry.LinkName) ? null : LeadsOut(typed, entry),
             TarEntryType.BlockDevice or TarEntryType.CharacterDevice => allowDevices ? null
-                : $"'{Readable(typed)}' is a device node, through which a container reaches hardware of this host. Pack it with --exclude='./dev/*', or add it with --allow-devices",
+                : $"'{Readable(typed)}' is a device node, which would give a container access to this host's hardware. "
+                    + "Create the archive with --exclude='./dev/*', or add it with --allow-devices",
             TarEntryType.SparseFile or TarEntryType.MultiVolume or TarEntryType.TapeVolume or TarEntryType.DirectoryList =>
-                $"it has a file of a kind that cannot be checked ({entry.Type}). Pack it with 'tar --format=pax'",
-            _ => $"'{Readable(typed)}' is of the unknown kind '{Readable($"{(char)entry.Type}")}'",
+                $"it has a file of a type that cannot be checked ({entry.Type}). Create the archive with 'tar --format=pax'",
+            _ => $"'{Readable(typed)}' has the unknown type '{Readable($"{(char)entry.Type}")}'",
         };
     }
 
     /// <summary>Asked when all files were seen.</summary>
     /// <inheritdoc cref="WhyNot"/>
     public string? WhyNoSystem() => hasBeginning ? null
-        : $"it is no root file system: it has neither sbin/init nor bin/sh{(above is null ? "" : $", but '{Readable(above)}' in it looks like one: pack it with 'tar -C {Readable(above)} -c .'")}";
+        : "it is not a root file system: it has neither sbin/init nor bin/sh"
+            + (above is null ? "" : $", but '{Readable(above)}' in it looks like one: archive it with 'tar -C {Readable(above)} -c .'");
 
     void Note(List<string> parts, TarEntryType kind)
     {
@@ -56,7 +58,7 @@ sealed class TreeRules(bool allowDevices)
     }
 
     static string LeadsOut(string name, TreeEntry entry) =>
-        $"its link '{Readable(name)}' leads out of the tree, to '{Readable(entry.LinkName)}'";
+        $"its link '{Readable(name)}' points outside the tree, to '{Readable(entry.LinkName)}'";
 
     /// <returns>Null when it lies elsewhere than below the tree.</returns>
     static List<string>? PartsOf(string name)

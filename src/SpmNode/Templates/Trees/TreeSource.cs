@@ -38,7 +38,8 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
         {
             if (await CopyAsync(unpacker?.Output ?? packed, unpacker, tar, feeding, stop) is { } why)
             {
-                throw new Refusal(why.Contains(Full, StringComparison.Ordinal) ? RefusalCode.NoSpace : RefusalCode.Conflict, $"{shown} is not taken as a tree: {why}. Nothing of it is kept.");
+                throw new Refusal(why.Contains(Full, StringComparison.Ordinal) ? RefusalCode.NoSpace : RefusalCode.Conflict,
+                    $"cannot use {shown} as a tree: {why}. Nothing was kept.");
             }
         }
         finally
@@ -67,14 +68,15 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
         }
         catch (Exception failed) when (archive.IsRefused || archive.HasEnded || failed is InvalidDataException)
         {
-            why = archive.HasEnded ? "it is cut off. Copy or download it again"
-                : $"it is no archive, or a damaged one ({failed.Message.TrimEnd('.')}); tar, tar.gz, tar.xz and tar.zst can be read";
+            why = archive.HasEnded ? "it is truncated. Copy or download it again"
+                : $"it is not an archive, or is damaged ({failed.Message.TrimEnd('.')}); tar, tar.gz, tar.xz and tar.zst are supported";
         }
         if (why is null || archive.HasEnded)
         {
             // What could not be read counts more than what was missing then.
             await feeding;
-            why = unpacker is not null && await unpacker.EndAsync(stop) is { } damage ? $"it is damaged or cut off: {damage}. Copy or download it again" : why;
+            why = unpacker is not null && await unpacker.EndAsync(stop) is { } damage
+                ? $"it is damaged or truncated: {damage}. Copy or download it again" : why;
         }
         return (why is null || archive.IsRefused) && await tar.EndAsync(stop) is { } complaint ? $"tar could not unpack it: {complaint}" : why;
     }

@@ -182,7 +182,7 @@ public sealed class IncrementalExportTests
         Tool.Run("qemu-io", "-f", "raw", "-n", "-c", "write -P 9 1M 64k", path);
         Task Export(string of, string since) => pool.ExportSinceAsync(of, since, new MemoryStream(), new Progress<double>(), Stop);
 
-        Assert.Contains("does not differ from itself", (await Assert.ThrowsAsync<Refusal>(() => Export(disk, disk))).Message);
+        Assert.Contains("cannot be compared with itself", (await Assert.ThrowsAsync<Refusal>(() => Export(disk, disk))).Message);
         await pool.AttachAsync(snapshot, readOnly: false, Stop);
         Assert.Contains("active for writing", (await Assert.ThrowsAsync<Refusal>(() => Export(disk, snapshot))).Message);
         await pool.DetachAsync(snapshot, force: false);

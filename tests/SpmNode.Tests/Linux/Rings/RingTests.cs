@@ -81,7 +81,8 @@ public sealed class RingTests : IDisposable
         File.WriteAllBytes(file.Path, new byte[4096]);
         var ring = Ring.Start(() => { });
         var (cut, flush) = (await BeginAsync(ring, () => lane.ReadAsync(0, new byte[8192])), await BeginAsync(ring, lane.FlushAsync));
-        Assert.Contains("the device became smaller", (await Assert.ThrowsAsync<IOException>(() => cut.WaitAsync(Patience))).Message, StringComparison.Ordinal);
+        Assert.Contains("the device has shrunk", (await Assert.ThrowsAsync<IOException>(() => cut.WaitAsync(Patience))).Message,
+            StringComparison.Ordinal);
         await flush.WaitAsync(Patience);
         ring.Close();
     }

@@ -32,13 +32,13 @@ sealed class LinkedMaps(DeviceMapper kernel)
     /// <exception cref="Refusal">It is open as something else.</exception>
     public string Make(Guid volume, string own, string pool, string template, long sizeBytes, bool readOnly)
     {
-        var below = kernel.Find(own) ?? throw new IOException($"the map of volume {volume} was removed by another program at once.");
+        var below = kernel.Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
         var number = below.Live is [{ Type: "thin" } line] && line.Parameters.Split(' ') is [_, var id] ? id
-            : throw Refusal.Conflict($"volume {volume} is mapped as something else than a thin volume: 'dmsetup table {below.Name}'.");
+            : throw Refusal.Conflict($"volume {volume} is mapped, but not as a thin volume: see 'dmsetup table {below.Name}'.");
         Make(own + Keeper, NameOf(volume) + "-keep", new MapTarget(0, 1, "linear", $"{below.Number} 0"), readOnly: true);
         var poolNumber = kernel.Find(pool)?.Number ?? throw Refusal.Unavailable("the thin pool is not active.");
         Make(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"), readOnly);
-        var map = Find(own) ?? throw new IOException($"the map of volume {volume} was removed by another program at once.");
+        var map = Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
         // What a guest discards would read as the template again, even where it had overwritten that with zeros.
         File.WriteAllText($"/sys/dev/block/{map.Number}/queue/discard_max_bytes", "0");
         return kernel.MakeNode(map);
@@ -65,7 +65,7 @@ sealed class LinkedMaps(DeviceMapper kernel)
         var there = kernel.Find(uuid);
         if (there is { HasLive: true, OpenCount: > 0 } && (there.ReadOnly != readOnly || there.Live is not [var live] || live with { LengthSectors = wanted.LengthSectors } != wanted))
         {
-            throw Refusal.Conflict($"map {name} is open, and not what it should be now: end the program that uses it first.");
+            throw Refusal.Conflict($"map {name} is open and out of date: stop the program that uses it first.");
         }
         if (there is { HasLive: true, IsSuspended: false, HasInactive: false } && there.ReadOnly == readOnly && there.Live is [var same] && same == wanted)
         {

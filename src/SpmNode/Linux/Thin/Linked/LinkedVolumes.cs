@@ -31,7 +31,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     {
         if (template.Notes.Content != VolumeContent.Disk)
         {
-            throw Refusal.Unsupported($"{LocalDescription.Called(template.Notes)} is a tree of files, and no disk.");
+            throw Refusal.Unsupported($"{LocalDescription.Called(template.Notes)} is a directory tree, not a disk.");
         }
         await alone.WaitAsync(stop);
         try
@@ -49,7 +49,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     /// <returns>The path for guests.</returns>
     public async Task<string> AttachAsync(ThinGroup group, ThinVolume volume, bool readOnly)
     {
-        var what = $"volume {LocalDescription.Called(volume.Notes)} is not activated";
+        var what = $"cannot activate volume {LocalDescription.Called(volume.Notes)}";
         await alone.WaitAsync();
         try
         {
@@ -75,7 +75,8 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         {
             if (!await TryUnmapAsync(group, volume))
             {
-                throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by {UserOf(group, volume) ?? "a program"}. End that first.");
+                throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by "
+                    + $"{UserOf(group, volume) ?? "a program"}. Stop that first.");
             }
             await ReleaseAsync();
         }
@@ -113,7 +114,9 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         catch (IOException failed)
         {
-            throw Refusal.Unavailable($"volume {LocalDescription.Called(volume.Notes)} is still linked, since not all of its template was copied: {failed.Message} Where the template comes from has to be there, and the pool needs room; then do it again.");
+            throw Refusal.Unavailable($"volume {LocalDescription.Called(volume.Notes)} is still linked, because its template was not "
+                + $"copied completely: {failed.Message} Make sure that the template's source is reachable and the pool has free space, "
+                + "then try again.");
         }
         finally
         {
@@ -207,7 +210,8 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
             {
                 await templates.ForgetAsync(template.Uuid);
             }
-            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} was made from another image than its template's address has ({wanted}, not {found}). Bring the old one back.");
+            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} was created from a different image than the one now at "
+                + $"its template's address ({wanted}, not {found}). Restore the original image.");
         }
         return await NbdDevices.ConnectAsync(socket, template.Name, stop);
     }
@@ -220,7 +224,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         {
             return false;
         }
-        await store.Lvm.RunAsync($"lvm2's map of {store.NameOf(volume)} stays", "lvchange", "-an", store.NameOf(volume));
+        await store.Lvm.RunAsync($"cannot remove lvm2's map of {store.NameOf(volume)}", "lvchange", "-an", store.NameOf(volume));
         return true;
     }
 
@@ -240,5 +244,6 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
 
     static VolumeNotes TemplateOf(ThinGroup group, ThinVolume volume) =>
         group.Finished.Select(one => one.Notes).Concat(ThinTags.ParseKnown(group.Pool.Tags)).FirstOrDefault(notes => notes.Uuid == volume.Notes.Origin && notes.From is not null)
-            ?? throw Refusal.Damaged($"volume {LocalDescription.Called(volume.Notes)} reads from template {volume.Notes.Origin}, which is not known any more: add it again with 'spm template add --uuid {volume.Notes.Origin}'.");
+            ?? throw Refusal.Damaged($"volume {LocalDescription.Called(volume.Notes)} reads from template {volume.Notes.Origin}, "
+                + $"which is no longer registered: add it again with 'spm template add --uuid {volume.Notes.Origin}'.");
 }

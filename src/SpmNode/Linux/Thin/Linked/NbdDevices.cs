@@ -53,7 +53,7 @@ static class NbdDevices
         }
         catch (SocketException failed)
         {
-            throw new IOException($"nobody answers at {socketPath}: {failed.Message}", failed);
+            throw new IOException($"no server responds at {socketPath}: {failed.Message}", failed);
         }
         var connection = NbdNetlink.Connection((int)socket.Handle);
         if (Find(socketPath) is { } there)
@@ -64,7 +64,7 @@ static class NbdDevices
             {
                 return NumberOf(there);
             }
-            throw Refusal.Unavailable($"{PathOf(there)} is not connected again: {Errno.Text(refused)}. See the kernel's log.");
+            throw Refusal.Unavailable($"cannot reconnect {PathOf(there)}: {Errno.Text(refused)}. See the kernel log.");
         }
         // Without a number the kernel chooses a free one, or makes one: two who ask at once get two.
         var (errno, answer) = NbdNetlink.Ask(
@@ -76,7 +76,8 @@ static class NbdDevices
             NbdNetlink.Index);
         if (errno != 0 || answer is not { Length: >= 4 })
         {
-            throw Refusal.Unavailable($"no block device reads from {socketPath}: {Errno.Text(errno)}. All may be taken: 'ls /sys/block/nbd*/pid' shows those in use.");
+            throw Refusal.Unavailable($"cannot connect an NBD device to {socketPath}: {Errno.Text(errno)}. All devices may be busy: "
+                + "'ls /sys/block/nbd*/pid' shows those in use.");
         }
         var index = (int)MemoryMarshal.Read<uint>(answer);
         File.WriteAllText($"/sys/block/nbd{index}/queue/io_timeout", LookMilliseconds);
@@ -88,7 +89,7 @@ static class NbdDevices
     {
         if (Find(socketPath) is { } index && NbdNetlink.Ask(await FamilyAsync(), NbdNetlink.Disconnect, NbdNetlink.Number(NbdNetlink.Index, (uint)index)).Errno is var errno and not 0)
         {
-            throw Refusal.Unavailable($"{PathOf(index)} is not disconnected: {Errno.Text(errno)}.");
+            throw Refusal.Unavailable($"cannot disconnect {PathOf(index)}: {Errno.Text(errno)}.");
         }
     }
 
@@ -135,6 +136,8 @@ static class NbdDevices
             return there;
         }
         await HostTool.AskAsync("kmod", "modprobe", "nbd");
-        return NbdNetlink.FindFamily() ?? throw Refusal.Unavailable("the kernel has no NBD client: load its module nbd ('modprobe nbd'), or leave --now out, so that the template is fetched first.");
+        return NbdNetlink.FindFamily()
+            ?? throw Refusal.Unavailable("the kernel has no NBD client: load the nbd module ('modprobe nbd'), "
+                + "or omit --now to fetch the template first.");
     }
 }
