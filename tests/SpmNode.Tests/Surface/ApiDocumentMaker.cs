@@ -114,22 +114,23 @@ static partial class ApiDocumentMaker
         }
         if (IsTask(context.Description.ActionDescriptor.EndpointMetadata.OfType<MethodInfo>().Single()))
         {
-            AddHeader(operation, "Prefer", "`respond-async`: answer at once with status 202 and where to look.", "respond-async");
+            AddHeader(operation, "Prefer", "`respond-async`: return immediately with status 202 and the task's URL.", "respond-async");
         }
         if (row["reply"] == "the bytes")
         {
-            AddHeader(operation, "Range", "The part to read; without it everything.", "bytes=0-4095");
+            AddHeader(operation, "Range", "The byte range to read; by default everything.", "bytes=0-4095");
         }
         if (row["body"] == "the bytes")
         {
-            AddHeader(operation, "Content-Range", "Which part of the disk comes; without it everything.", "bytes 0-4095/*");
+            AddHeader(operation, "Content-Range", "The byte range of the disk that the body contains; by default all of it.",
+                "bytes 0-4095/*");
             operation.RequestBody = new OpenApiRequestBody
             {
                 Required = true,
                 Content = new Dictionary<string, OpenApiMediaType> { [Bytes] = new() { Schema = new OpenApiSchema { Type = JsonSchemaType.String, Format = "binary" } } },
             };
         }
-        operation.Responses!["default"].Description = "It was not done: what failed, why, and what to do.";
+        operation.Responses!["default"].Description = "The request failed: the error, its cause, and how to fix it.";
         if (row["answered by"].StartsWith("SPM", StringComparison.Ordinal))
         {
             operation.Responses["307"] = new OpenApiResponse { Description = "Another node is the SPM: send the same request to the address in `Location`." };
@@ -159,11 +160,11 @@ static partial class ApiDocumentMaker
             [Token] = new OpenApiSecurityScheme
             {
                 Type = SecuritySchemeType.Http, Scheme = "bearer", BearerFormat = "spm1.PIN.NUMBER.SECRET",
-                Description = "A token that `spm access add` prints, over https only. On the node's own host root needs none.",
+                Description = "A token from `spm access add`, accepted over https only. Root on the node's own host needs none.",
             },
         };
         document.Tags = null;
-        document.Servers = [new OpenApiServer { Url = "/", Description = "The node that this document is from" }];
+        document.Servers = [new OpenApiServer { Url = "/", Description = "The node that serves this document" }];
         return Task.CompletedTask;
     }
 

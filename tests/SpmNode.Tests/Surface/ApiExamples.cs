@@ -39,7 +39,8 @@ static class ApiExamples
         new HandOverNotice(HandOverStage.Prepare, 1, 8, 2),
         new HostWishesRequest(1, Maintenance: false),
         new ConfirmDeadRequest("hostb"),
-        new EventNotice([PoolEvent.Of(EventKind.Paused, "guest 'vm1' stands: its storage failed") with { Time = time, Host = "hostb", HostId = 2, Guest = "vm1" }]),
+        new EventNotice([PoolEvent.Of(EventKind.Paused, "guest 'vm1' is paused: I/O on a disk failed")
+            with { Time = time, Host = "hostb", HostId = 2, Guest = "vm1" }]),
         new VolumeReply(Volume, Volume, null, "leaf", "vm1", "cow", "sparse", 20L << 30, 1L << 30, 22L << 30, 3, "ready", ["hosta"], []),
         new TaskReply(Request, "copy", Volume, "running", 0.25, true),
         new ErrorReply("no volume 'vm7'. 'spm volume list' shows those that there are.", nameof(RefusalCode.NotFound)),
