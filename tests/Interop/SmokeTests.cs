@@ -41,7 +41,7 @@ public sealed class SmokeTests
             await guest.WriteAsync(end + 1, last - end);
             await guest.FlushAsync();
             var next = await NodeCluster.LeaderAsync(others);
-            Assert.Contains("ended without giving the role back", await next.TakeoverFromAsync(spm), StringComparison.Ordinal);
+            Assert.Contains("stopped without releasing the role", await next.TakeoverFromAsync(spm), StringComparison.Ordinal);
             Assert.True((await next.Client.AskAsync(new GetVolumeRequest($"{volume}"))).AllocatedBytes > grown.AllocatedBytes);
             end = last + 1;
         }

@@ -17,7 +17,8 @@ public class DemoTests
         Assert.True(code == 0, output + errors);
         var summary = JsonDocument.Parse(output).RootElement;
         var loads = summary.GetProperty("shared").EnumerateArray().Select(load => (What: load.GetProperty("what").GetString(), Requests: load.GetProperty("requests").GetInt64())).ToList();
-        Assert.Equal(["template, disks and homes", "template and homes", "homes, and the one fetch", "homes"], loads.Select(load => load.What));
+        Assert.Equal(["template, disks and homes", "template and homes", "homes, and the single fetch", "homes"],
+            loads.Select(load => load.What));
         Assert.True(loads[2].Requests * 4 <= loads[0].Requests, output);
         Assert.Equal(0, summary.GetProperty("ownBytes").GetInt64());
         TestContext.Current.TestOutputHelper?.WriteLine($"figure: requests to the shared storage: {string.Join(", ", loads)}");

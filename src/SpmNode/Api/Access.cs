@@ -39,7 +39,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IPeople? people 
             // Read every few seconds: nobody is looked for who sees it in any case.
             Role.Metrics when context.Features.Get<Asking>() is { IsElsewhere: false } => next(context),
             { } least when context.Features.Get<Asking>() is { } asking => asking.Known is { } known && known.Role >= least ? next(context) : AskAsync(asking, least, context, next),
-            _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "nobody may ask this: it names no role."),
+            _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "access denied: this route has no required role defined."),
         };
     }
 
@@ -56,13 +56,15 @@ sealed class Access(ICallers callers, IMembers? members = null, IPeople? people 
     {
         if (members is null || await members.FindAsync(context.Connection.ClientCertificate!) is not { } host)
         {
-            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "the key that was shown is that of no host of this pool.");
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
+                "the presented key does not belong to any host of this pool.");
             return;
         }
         var named = context.Request.Headers[CallerHeader];
         var caller = named.Count == 0 ? new Caller(Role.Member, $"host id {host}")
             // A role that this version does not know is none.
-            : Caller.Of(named.ToString()) is { } person ? person with { Who = $"{person.Who}, through host id {host}" } : new Caller(Role.None, $"somebody, through host id {host},");
+            : Caller.Of(named.ToString()) is { } person ? person with { Who = $"{person.Who}, through host id {host}" }
+            : new Caller(Role.None, $"an unidentified client, through host id {host},");
         await LetInAsync(caller, least, context, next);
     }
 
@@ -75,13 +77,17 @@ sealed class Access(ICallers callers, IMembers? members = null, IPeople? people 
     {
         if (!context.Request.IsHttps && context.Features.Get<Asking>() is { IsElsewhere: true })
         {
-            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "this token came unencrypted, so others may have read it. Take it back with 'spm access remove', and ask over https with a new one.");
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
+                "this token was sent unencrypted and may be compromised. Revoke it with 'spm access remove', "
+                + "and use a new one over https.");
             return;
         }
         if (AccessToken.Parse(shown) is not { } token || await people!.FindAsync(token) is not { } caller)
         {
             PageCookie.Forget(context);
-            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "this token gives no access: it was taken back, has ended, or is another pool's. 'spm access list' on a host of the pool shows who has access.");
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
+                "this token is not valid: it was revoked, has expired, or belongs to another pool. "
+                + "'spm access list' on a host of the pool shows who has access.");
             return;
         }
         await LetInAsync(caller, least, context, next);
@@ -108,17 +114,22 @@ sealed class Access(ICallers callers, IMembers? members = null, IPeople? people 
     {
         null => Denial.WriteAsync(
             context, StatusCodes.Status401Unauthorized,
-            "this node cannot see which user of this host asks, for example because the connection was passed on. Ask as root without --url, or start the node with --loopback open."),
+            "this node cannot identify the local user, for example because the connection was forwarded. "
+            + "Run the command as root without --url, or start the node with --loopback open."),
         { Role: Role.None, HasToken: false } when context.Features.Get<Asking>() is { IsElsewhere: true } => Denial.WriteAsync(
             context, StatusCodes.Status401Unauthorized,
-            $"{caller.Who} may not ask this node without a token. 'spm access add' on a host of the pool makes one; give it as SPM_TOKEN, or over https as 'Authorization: Bearer'."),
+            $"{caller.Who} may not access this node without a token. Create one with 'spm access add' on a host of the pool; "
+            + "pass it in SPM_TOKEN, or over https as 'Authorization: Bearer'."),
         { Role: Role.None or Role.Metrics, HasToken: false } => Denial.WriteAsync(
             context, StatusCodes.Status401Unauthorized,
-            $"{caller.Who} may not ask this node. Ask on the node's host as root, or as a member of the group that its --admin-group names, without --url."),
+            $"{caller.Who} may not access this node. Run the command on the node's host without --url, "
+            + "as root or as a member of the node's --admin-group."),
         _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, Lacks(caller, least)),
     };
 
-    static string Lacks(Caller caller, Role least) => $"{caller.Who} has the role {Word(caller.Role)}, and this needs {Word(least)}. {(caller.HasToken ? "Use another token." : "Ask as root.")}";
+    static string Lacks(Caller caller, Role least) =>
+        $"{caller.Who} has the role {Word(caller.Role)}, but this request requires {Word(least)}. "
+        + $"{(caller.HasToken ? "Use another token." : "Run the command as root.")}";
 
     static string Word(Role role) => role.ToString().ToLowerInvariant();
 

@@ -11,9 +11,10 @@ static class AccessRoutes
     {
         app.MapGet("/v1/authority/key", (HttpContext http) =>
             // Root reads the file; everybody else would only carry it away.
-            Access.CallerOf(http) is not { Role: Role.Member } ? throw new Refusal(RefusalCode.Denied, "the authority's key is told to hosts of the pool only.")
-            : people?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the key of the pool's authority."));
+            Access.CallerOf(http) is not { Role: Role.Member } ? throw new Refusal(RefusalCode.Denied,
+                "the CA key is only sent to hosts of the pool.")
+            : people?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the pool's CA key."));
         app.MapPost("/v1/authority/renew", (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(
-            node, http, "access ca --renew", people?.RenewAsync() ?? throw Refusal.Unavailable("this node answers people on its own machine only."))));
+            node, http, "access ca --renew", people?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
     }
 }

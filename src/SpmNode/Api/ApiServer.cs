@@ -224,7 +224,8 @@ static class ApiServer
             await next(context);
             if (context.Response is { StatusCode: StatusCodes.Status413PayloadTooLarge, HasStarted: false })
             {
-                await context.Response.WriteAsJsonAsync(new ErrorReply($"the request has more than {LargestRequestBytes >> 10} KiB.", nameof(RefusalCode.Invalid)), WireJson.Options);
+                await context.Response.WriteAsJsonAsync(new ErrorReply(
+                    $"the request is larger than {LargestRequestBytes >> 10} KiB.", nameof(RefusalCode.Invalid)), WireJson.Options);
             }
         }
         catch (Refusal refusal) when (!context.Response.HasStarted)
@@ -246,7 +247,10 @@ static class ApiServer
         {
             // A body of one of several kinds that does not say of which.
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            await context.Response.WriteAsJsonAsync(new ErrorReply("the request cannot be read: it does not say what to do. Name it in the field 'change' for a volume, 'op' for an upload, 'work' for a guest.", nameof(RefusalCode.Invalid)), WireJson.Options);
+            await context.Response.WriteAsJsonAsync(new ErrorReply(
+                "the request cannot be read: it does not specify an operation. Set the field 'change' for a volume, 'op' for an upload, "
+                + "'work' for a guest.",
+                nameof(RefusalCode.Invalid)), WireJson.Options);
         }
         catch (IOException failed) when (!context.Response.HasStarted)
         {

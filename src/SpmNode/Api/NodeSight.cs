@@ -29,6 +29,7 @@ sealed class NodeSight(INodeService node, IOtherHosts? others) : IPoolSight
         }
         var look = await others.AskAsync(host.Url!);
         // Nodes without --listen all tell the same address.
-        return look.Status.HostId == host.HostId ? look : throw Refusal.Unavailable($"at {host.Url}, '{look.Status.Name}' answers instead.");
+        return look.Status.HostId == host.HostId ? look : throw Refusal.Unavailable(
+            $"at {host.Url}, '{look.Status.Name}' responds instead.");
     }
 }

@@ -93,7 +93,8 @@ static class PoolRoutes
 
     /// <summary>Without a token the SPM would ask as itself, and may be root there.</summary>
     static ArrivalRequest Checked(ArrivalRequest request) => request.Token is null || AccessToken.Parse(request.Token) is not null
-        ? request : throw Refusal.Invalid("'token' is no token of the pool that the volume leaves. Leave it out, or give one as 'spm access add' prints it.");
+        ? request : throw Refusal.Invalid(
+            "'token' is not a token of the source pool. Omit it, or pass one as printed by 'spm access add'.");
 
     /// <summary>What somebody has to be who gives a role or takes it back.</summary>
     static Role LeastFor(string? given) => "mover".Equals(given, StringComparison.OrdinalIgnoreCase) ? Role.Operator : Role.Admin;

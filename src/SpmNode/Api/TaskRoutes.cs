@@ -23,5 +23,6 @@ static class TaskRoutes
 
     public static TimeSpan Wait(double? seconds) => seconds is null or (>= 0 and <= 3600)
         ? TimeSpan.FromSeconds(seconds ?? 0)
-        : throw Refusal.Invalid($"a wait of {seconds} seconds is refused: give 0 to 3600. The answer comes after 30 s at the latest, so ask again.");
+        : throw Refusal.Invalid(
+            $"a wait of {seconds} seconds is out of range: specify 0 to 3600. The response is sent after at most 30 s, so poll again.");
 }

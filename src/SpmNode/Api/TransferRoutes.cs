@@ -70,7 +70,7 @@ static class TransferRoutes
                 done += came;
                 if (came < piece.Length)
                 {
-                    throw Refusal.Invalid($"the body ended after {done} of {length} bytes. These have come; send the rest.");
+                    throw Refusal.Invalid($"the body ended after {done} of {length} bytes. Those were received; send the rest.");
                 }
             }
         }
@@ -83,14 +83,14 @@ static class TransferRoutes
 
     static (long OffsetBytes, long LengthBytes) Range(HttpRequest http, long sizeBytes)
     {
-        var length = http.ContentLength ?? throw Refusal.Invalid("how many bytes come? Content-Length is missing.");
+        var length = http.ContentLength ?? throw Refusal.Invalid("the Content-Length header is missing.");
         if (http.Headers.ContentRange.Count == 0)
         {
             return (0, length);
         }
         if (!ContentRangeHeaderValue.TryParse(http.Headers.ContentRange.ToString(), out var range) || range is not { HasRange: true, Unit.Value: "bytes" })
         {
-            throw Refusal.Invalid($"Content-Range '{http.Headers.ContentRange}' cannot be read; 'bytes FIRST-LAST/*' is expected.");
+            throw Refusal.Invalid($"Content-Range '{http.Headers.ContentRange}' cannot be parsed; 'bytes FIRST-LAST/*' is expected.");
         }
         if (range.To - range.From + 1 != length || (range.HasLength && range.Length != sizeBytes))
         {
@@ -118,7 +118,7 @@ static class TransferRoutes
             (from, length) = Inside(ranges.First(), size);
             if (from % unit != 0 || length % unit != 0)
             {
-                throw Refusal.Invalid($"{length} bytes at {from} are not whole blocks of {unit} bytes.");
+                throw Refusal.Invalid($"{length} bytes at {from} are not aligned to blocks of {unit} bytes.");
             }
             response.Headers.ContentRange = length > 0 ? $"bytes {from}-{from + length - 1}/{size}" : $"bytes */{size}";
             response.StatusCode = (int)(length > 0 ? HttpStatusCode.PartialContent : HttpStatusCode.RequestedRangeNotSatisfiable);

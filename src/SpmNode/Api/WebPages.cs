@@ -14,7 +14,8 @@ sealed class WebPages(IReadOnlyCollection<string> names)
         var request = context.Request;
         if (IsElsewhere(request.Headers["Sec-Fetch-Site"]) && !IsLinkToPage(request) || request.Headers.Origin is { Count: > 0 } origin && !IsOwn(origin, request.Host))
         {
-            return Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "a web page of another site sent this request, and it is refused. Ask with 'spm' or curl.");
+            return Denial.WriteAsync(context, StatusCodes.Status403Forbidden,
+                "cross-site request refused: it was sent by a web page of another site. Use 'spm' or curl.");
         }
         // An attacker's name that leads to this node makes his page one of ours to the browser. Browsers always say how an answer may be packed, and
         // no page can keep them from it; programs that do not are asked for no name. Nor is what is told to everybody: monitoring has names of its own.
@@ -22,7 +23,8 @@ sealed class WebPages(IReadOnlyCollection<string> names)
         {
             return Denial.WriteAsync(
                 context, StatusCodes.Status421MisdirectedRequest,
-                $"'{request.Host.Host}' is no name of this node, which protects it from web pages. Ask it by its address, or start it with --advertise http://{request.Host}.");
+                $"'{request.Host.Host}' is not a name of this node; this check protects it from web pages. Use its address, "
+                + $"or start it with --advertise http://{request.Host}.");
         }
         return next(context);
     }

@@ -20,7 +20,7 @@ static class BackupCopy
         await using var disk = await NbdClient.ConnectAsync(new UnixDomainSocketEndPoint(export.Socket), export.Socket, export.Volume, withMap: true, stop, export.Context);
         if (!disk.HasMap || disk.SizeBytes < export.SizeBytes)
         {
-            throw Refusal.Conflict($"the NBD server at {export.Socket} does not offer the backup of volume {export.Volume}.");
+            throw Refusal.Conflict($"the NBD server at {export.Socket} does not export the backup of volume {export.Volume}.");
         }
         bool IsSame(NbdAllocation state) => export.Context is null ? state.HasFlag(NbdAllocation.Zero) : !state.HasFlag(Dirty);
         List<DiskRun> runs = [];
@@ -47,7 +47,7 @@ static class BackupCopy
             var (error, extents) = await disk.StatusAsync(at, (int)Math.Min(MapStepBytes, end - at), stop);
             if (error != 0 || extents is not [{ LengthBytes: > 0 }, ..])
             {
-                throw new IOException($"QEMU does not say what the disk holds at {at}: error {error}.");
+                throw new IOException($"QEMU cannot report the block status at {at}: error {error}.");
             }
             foreach (var extent in extents.TakeWhile(_ => at < end))
             {

@@ -79,11 +79,11 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         {
             return new FileInfo(path).Length <= LongestBytes
                 && JsonSerializer.Deserialize<BackupManifest>(File.ReadAllText(path), WireJson.Options) is { Version: Current, Id: not null, Image: not null, Sha256: not null } read
-                ? read : throw Refusal.Damaged($"{path} does not describe a backup of this version.");
+                ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
         }
         catch (JsonException damaged)
         {
-            throw Refusal.Damaged($"{path} does not describe a backup: {damaged.Message}");
+            throw Refusal.Damaged($"{path} is not a valid backup manifest: {damaged.Message}");
         }
     }
 

@@ -18,8 +18,9 @@ static class BackupSet
             var next = Choose(place, one => before is not null ? one.Image == before.Image : disk is null || one.Alias == disk || one.Image == disk);
             if (next.Manifest.Base != before?.Id)
             {
-                throw Refusal.Invalid(next.Manifest.Base is null ? $"{place} is a full backup: name it first, and nothing before it."
-                    : $"{place} holds the changes since checkpoint '{next.Manifest.Since}'. Name the backup that made that checkpoint directly before it.");
+                throw Refusal.Invalid(next.Manifest.Base is null ? $"{place} is a full backup: it must come first in the list."
+                    : $"{place} contains the changes since checkpoint '{next.Manifest.Since}'. "
+                        + "List the backup that created that checkpoint directly before it.");
             }
             set.Add(next);
         }
@@ -28,7 +29,7 @@ static class BackupSet
             using var content = open(file);
             if (!await manifest.DescribesAsync(content, stop))
             {
-                throw Refusal.Damaged($"{file} is not as the backup wrote it: its checksum differs. Nothing was restored.");
+                throw Refusal.Damaged($"{file} has changed since the backup was written: checksum mismatch. Nothing was restored.");
             }
         }
         return set;
@@ -42,9 +43,10 @@ static class BackupSet
         return found.FindAll(one => isMeant(one.Manifest)) switch
         {
             [var only] => only,
-            [] when found is [] => throw Refusal.NotFound($"there is no complete backup at {place}. 'spm volume backup --to DIR' writes each into DIR/CHECKPOINT."),
+            [] when found is [] => throw Refusal.NotFound(
+                $"no complete backup found at {place}. 'spm volume backup --to DIR' writes each backup to DIR/CHECKPOINT."),
             [] => throw Refusal.NotFound($"{place} has no backup of that disk, only of {names}."),
-            _ => throw Refusal.Invalid($"{place} has backups of several disks: {names}. Choose one with --disk, or name its file."),
+            _ => throw Refusal.Invalid($"{place} has backups of several disks: {names}. Select one with --disk, or specify its file."),
         };
     }
 }

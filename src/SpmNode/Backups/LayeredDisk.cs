@@ -26,7 +26,8 @@ sealed class LayeredDisk : IImageFile
             SizeBytes = image.Header.VirtualSizeBytes;
             await foreach (var extent in Qcow2Map.ReadAsync(image))
             {
-                layers[0].Map.Add(extent.Kind != MapKind.Compressed ? extent : throw Refusal.Unsupported($"{name} is compressed, which no backup of this program is."));
+                layers[0].Map.Add(extent.Kind != MapKind.Compressed ? extent : throw Refusal.Unsupported(
+                    $"{name} is compressed; this program never writes compressed backups."));
             }
         }
         catch (Qcow2Refused refused)

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Bench;
 /// <summary>Answers extends at once, so that only the way there and back is measured.</summary>
 sealed class BenchNode : INodeService
 {
-    static Refusal Nothing => Refusal.Unavailable("this node answers extends and nothing else.");
+    static Refusal Nothing => Refusal.Unavailable("this node handles only extend requests.");
 
     public IHostService Hosts => throw Nothing;
 

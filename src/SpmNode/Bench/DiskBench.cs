@@ -19,10 +19,10 @@ static class DiskBench
         using var children = new ChildProcesses(run);
         var fio = new Fio(children, DiskBytes);
         await fio.RequireAsync(stop);
-        progress("a node joins a pool with the usual timeouts");
+        progress("a node is joining a pool with the default timeouts");
         using var node = await BenchDomain.LeadAsync(run, children, 12L << 30, BenchDomain.UsualTimeout, stop);
         var (file, socket) = (run.At("disk"), await BenchDomain.ServeRawAsync(node, DiskBytes, stop));
-        progress($"the node serves by {(await node.Api.StatusAsync(stop)).DataPath?.Nbd}; filling the disks");
+        progress($"the node serves NBD with {(await node.Api.StatusAsync(stop)).DataPath?.Nbd}; filling the disks");
         var (bare, ours) = (new Server("bare file", Fio.OnFile(file), null), new Server("spm", Fio.OverNbd(socket), node.Process));
         await fio.FillAsync(bare.Disk, stop);
         await fio.FillAsync(ours.Disk, stop);
@@ -75,7 +75,9 @@ static class DiskBench
             {
                 return [new(program, Fio.OverNbd(at), peer)];
             }
-            progress(peer.ExitCode == ToolOutcome.Missing ? $"{program} is not installed, and left out" : $"{program} ended, and is left out: {LogTail.Of(run.Log(program))}");
+            progress(peer.ExitCode == ToolOutcome.Missing
+                ? $"{program} is not installed; skipped"
+                : $"{program} exited and is skipped: {LogTail.Of(run.Log(program))}");
             return [];
         }
     }

@@ -78,7 +78,7 @@ static class ExtendBench
         };
         if (await VolumeGroupFormat.CreateAsync(lun.Metadata, options, clock.GetUtcNow(), "bench") is var born and not FormatOutcome.Created)
         {
-            throw Refusal.Unavailable($"the volume group for the measurement was not made: {born}.");
+            throw Refusal.Unavailable($"the volume group for the benchmark could not be created: {born}.");
         }
         var opened = (OpenOutcome.Opened)await MetadataStore.OpenAsync([lun.Metadata], clock, "bench");
         var leases = lun.Window(0, 1 << 20);
@@ -97,7 +97,7 @@ static class ExtendBench
         }
         return taken is TakeOverOutcome.TakenOver && await opened.Store.CommitAsync(draft, fence, "bench") is CommitOutcome.Committed
             ? (lun, opened.Store, fence, journal!, names)
-            : throw Refusal.Unavailable($"the {lvs} volumes for the measurement were not made.");
+            : throw Refusal.Unavailable($"the {lvs} volumes for the benchmark could not be created.");
     }
 
     /// <summary>R25: an SPM reads two sectors of leases again in each commit; there are none here, so others are read in their place.</summary>
@@ -141,7 +141,7 @@ static class ExtendBench
         var result = await worker.SubmitAsync($"extend {name}", draft => draft.Extend(name, draft.Find(name)!.ExtentCount + 1), answer);
         if (result is not PoolResult.Done)
         {
-            throw Refusal.Unavailable($"an extend failed in the measurement: {result}.");
+            throw Refusal.Unavailable($"an extend failed during the benchmark: {result}.");
         }
     }
 

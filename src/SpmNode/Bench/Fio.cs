@@ -28,7 +28,8 @@ sealed class Fio(ChildProcesses children, long diskBytes)
     {
         if ((await children.RunAsync("fio", ["--enghelp=nbd"], Patience, stop)).ExitCode != 0)
         {
-            throw Refusal.Unavailable("fio with its engine for NBD makes the load, and is not installed. Install the package fio (on Fedora and RHEL also fio-engine-nbd).");
+            throw Refusal.Unavailable("fio with its NBD engine is required to generate the load, but is not installed. "
+                + "Install the package fio (on Fedora and RHEL also fio-engine-nbd).");
         }
     }
 

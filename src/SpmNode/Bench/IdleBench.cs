@@ -29,7 +29,7 @@ static class IdleBench
                     nodes.Add((way, await NodeProcess.StartAsync(children, run, lun, host, stop, $"{way[0]}{host}", "--messages", way)));
                 }
             }
-            progress($"{nodes.Count} nodes run; waiting for {Settling.TotalSeconds:0} s until they are at rest");
+            progress($"{nodes.Count} nodes are running; waiting {Settling.TotalSeconds:0} s for them to become idle");
             await Task.Delay(Settling, stop);
             var before = nodes.ConvertAll(one => Cost(one.Node));
             var started = Stopwatch.GetTimestamp();

@@ -64,7 +64,7 @@ static class ImageBench
         }
         catch (System.ComponentModel.Win32Exception)
         {
-            throw Refusal.Unavailable("qemu-img is not installed; the measurement compares with it. Install qemu-utils.");
+            throw Refusal.Unavailable("qemu-img is not installed; the benchmark uses it for comparison. Install qemu-utils.");
         }
         using (process)
         {

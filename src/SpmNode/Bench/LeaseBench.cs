@@ -45,7 +45,7 @@ static class LeaseBench
         await using var peer = await TracedSanlock.StartAsync(directory, path, stop);
         if (await joining is var joined and not JoinOutcome.Joined)
         {
-            throw Refusal.Unavailable($"the measurement could not begin: {joined}. Try again when the storage of {directory} is less busy.");
+            throw Refusal.Unavailable($"the benchmark could not start: {joined}. Try again when the storage of {directory} is less busy.");
         }
         lockspace.Take();
         resources.Take();
@@ -65,7 +65,8 @@ static class LeaseBench
         var releaseIos = resources.Take();
         if (acquired is not AcquireOutcome.Acquired || released is not ReleaseOutcome.Released || ended.Reason != LeaseLostReason.Stopped)
         {
-            throw Refusal.Unavailable($"the measurement did not end well: {acquired}, {ended.Text}, {released}. Try again when the storage of {directory} is less busy.");
+            throw Refusal.Unavailable($"the benchmark did not complete cleanly: {acquired}, {ended.Text}, {released}. "
+                + $"Try again when the storage of {directory} is less busy.");
         }
         await keeper.LeaveAsync();
 
@@ -104,7 +105,8 @@ static class LeaseBench
             }
         }
 
-        public void RenewalFailed(string why, TimeSpan margin) => enough.TrySetException(new IOException($"a renewal failed in the measurement: {why}"));
+        public void RenewalFailed(string why, TimeSpan margin) => enough.TrySetException(new IOException(
+            $"a renewal failed during the benchmark: {why}"));
 
         public void Lost(LeaseLost lost)
         {

@@ -105,7 +105,7 @@ sealed class LiveBench(NodeClient node, NbdClient disk, RunDirectory run, ChildP
     {
         if (await disk.WriteAsync(offset, data, stop) is not 0 and var error)
         {
-            throw Refusal.Unavailable($"a write of the guest failed with error {error}.");
+            throw Refusal.Unavailable($"a guest write failed with error {error}.");
         }
     }
 }

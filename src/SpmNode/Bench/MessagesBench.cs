@@ -71,7 +71,7 @@ static class MessagesBench
         await app.StopAsync(stop);
         if (lost > 0)
         {
-            throw Refusal.Unavailable($"{lost} requests that should have gone by message went over HTTP: the figures would say nothing.");
+            throw Refusal.Unavailable($"{lost} requests were sent over HTTP instead of as messages: the results would be meaningless.");
         }
         return
         [
@@ -111,7 +111,7 @@ static class MessagesBench
 
         public bool SpeaksTls(string host, int port) => true;
 
-        public void Refuse(string at, bool answers) => throw new InvalidOperationException($"{at} has another key");
+        public void Refuse(string at, bool answers) => throw new InvalidOperationException($"{at} has a different key");
 
         public Task LookForAsync(string host, int port) => Task.CompletedTask;
     }

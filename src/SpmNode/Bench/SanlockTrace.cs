@@ -15,7 +15,7 @@ static partial class SanlockTrace
             var requests = Submitted().Matches(line);
             if (requests.Count == 0)
             {
-                throw new FormatException($"strace wrote a request that is not understood: {line}");
+                throw new FormatException($"cannot parse a request in the strace output: {line}");
             }
             ios.AddRange(requests.Where(request => request.Groups["path"].Value == path).Select(request => new LeaseIoRecord(
                 request.Groups["kind"].Value == "PWRITE", Number(request.Groups["offset"]), Number(request.Groups["bytes"]))));

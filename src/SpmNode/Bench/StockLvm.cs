@@ -30,7 +30,7 @@ sealed class StockLvm : IDisposable
         }
         catch (System.ComponentModel.Win32Exception)
         {
-            throw Refusal.Unavailable($"{tool} is not installed; the measurement compares with stock lvm2. Install lvm2.");
+            throw Refusal.Unavailable($"{tool} is not installed; the benchmark uses stock lvm2 for comparison. Install lvm2.");
         }
         using (process)
         {

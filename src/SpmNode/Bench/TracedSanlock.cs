@@ -24,7 +24,9 @@ sealed class TracedSanlock : IAsyncDisposable
 
     /// <returns>Why sanlock cannot be measured here; null when it can.</returns>
     public static string? Missing() =>
-        new[] { Program, "strace" }.FirstOrDefault(tool => !CanRun(tool)) is { } missing ? $"not measured: {missing} is not here; SPM_SANLOCK names a sanlock" : null;
+        new[] { Program, "strace" }.FirstOrDefault(tool => !CanRun(tool)) is { } missing
+            ? $"not measured: {missing} was not found; SPM_SANLOCK sets the path of sanlock"
+            : null;
 
     /// <returns>The daemon holding host id 1; null when the tools are missing.</returns>
     public static async Task<TracedSanlock?> StartAsync(string directory, string file, CancellationToken stop)
@@ -124,7 +126,8 @@ sealed class TracedSanlock : IAsyncDisposable
         {
             if (Stopwatch.GetElapsedTime(started) > Patience)
             {
-                throw Refusal.Unavailable($"waited {Patience.TotalSeconds:0} s in vain for {what}. Run the measurement again, or without strace or sanlock in reach.");
+                throw Refusal.Unavailable($"timed out after {Patience.TotalSeconds:0} s waiting for {what}. Run the benchmark again, "
+                    + "or run it without strace or sanlock available.");
             }
             await Task.Delay(Pause, stop);
         }

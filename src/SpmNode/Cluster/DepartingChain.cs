@@ -14,7 +14,7 @@ static class DepartingChain
         var text = new byte[SlotGeometry.TextBytes];
         return volume.Slot.Write(text) is var error && error == SlotError.None
             ? new DepartingVolumeReply(volume.Uuid, volume.AllocatedBytes, text)
-            : throw Refusal.Conflict($"what is said of volume {volume.Name} cannot be written again: {Explanation.Of(error, "")}.");
+            : throw Refusal.Conflict($"the metadata of volume {volume.Name} cannot be serialized: {Explanation.Of(error, "")}.");
     }
 
     /// <exception cref="Refusal">It is no whole chain of volumes.</exception>
@@ -26,7 +26,7 @@ static class DepartingChain
             var (volume, below) = (volumes[index], index + 1 < volumes.Count ? volumes[index + 1].Uuid : Guid.Empty);
             if (volume.Uuid == Guid.Empty || volume.Slot.Parent != below)
             {
-                throw Wrong($"volume {volume.Name} is not made on {below}");
+                throw Wrong($"volume {volume.Name} is not based on {below}");
             }
             if (reply.ExtentBytes <= 0 || volume.AllocatedBytes <= 0 || volume.AllocatedBytes % reply.ExtentBytes != 0 || volume.AllocatedBytes > MostBytes)
             {
@@ -41,7 +41,8 @@ static class DepartingChain
 
     static MovedVolume Read(DepartingVolumeReply volume) => volume is { Slot.Length: SlotGeometry.TextBytes } && VolumeSlot.TryParse(volume.Slot, out var slot) == SlotError.None
         ? new MovedVolume(volume.Volume, volume.AllocatedBytes, slot!)
-        : throw Wrong($"what is said of volume {volume?.Volume} cannot be read");
+        : throw Wrong($"the metadata of volume {volume?.Volume} cannot be parsed");
 
-    static Refusal Wrong(string why) => Refusal.Unavailable($"the other pool's SPM answered something that is no chain of volumes: {why}. Nothing was copied.");
+    static Refusal Wrong(string why) => Refusal.Unavailable(
+        $"the other pool's SPM returned an invalid volume chain: {why}. Nothing was copied.");
 }

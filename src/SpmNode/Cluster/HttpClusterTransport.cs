@@ -42,7 +42,8 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
         if (self?.IsAnsweredHere(url) == true)
         {
             // This node would answer for the other one: that it is ready to be SPM, for example.
-            throw Refusal.Unavailable($"it tells the address {url}, which leads back to this node. {NodeAddress.Advice("that node", url)}");
+            throw Refusal.Unavailable(
+                $"it advertises the address {url}, which leads back to this node. {NodeAddress.Advice("that node", url)}");
         }
         if (isRequest)
         {

@@ -38,7 +38,7 @@ static class MemberConnection
         var isTls = members.SpeaksTls(host.Host, host.Port);
         if (!isTls && !mayBePlain && !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(host.Host)}"))
         {
-            throw new IOException("the host there has no key on the LUN, as with an older version, and plain HTTP is for nodes with --insecure-listen");
+            throw new IOException("that host has no key on the LUN (as with an older version), and plain HTTP requires --insecure-listen");
         }
         var stream = await NodeSocket.ConnectAsync(host, stop);
         if (!isTls)

@@ -44,14 +44,17 @@ sealed class NodeAddress(string url, IPEndPoint listening)
 
     /// <summary>What its own host's log says at start; null when nothing is to be said.</summary>
     public string? Explain() =>
-        IsForOwnHostOnly(url) ? $"other hosts cannot reach {url}, which is right for a pool on one machine only. Is it on several? {Advice("this node", url)}"
-        : IPAddress.IsLoopback(listening.Address) ? $"other hosts are told {url}, but this node listens on {listening}: they reach it only if something on this host passes their calls on."
+        IsForOwnHostOnly(url) ? $"other hosts cannot reach {url}, which is only suitable for a pool on a single machine. "
+            + $"Does the pool span several? {Advice("this node", url)}"
+        : IPAddress.IsLoopback(listening.Address) ? $"this node advertises {url} but listens on {listening}: "
+            + "other hosts can reach it only if this host forwards their connections."
         : null;
 
     /// <summary>What to do where a node tells an address that the others cannot use.</summary>
     /// <param name="node">Which one: "this node", "the SPM's node".</param>
     public static string Advice(string node, string url) => IsForOwnHostOnly(url)
-        ? $"Start {node} with --listen ADDRESS:{(Uri.TryCreate(url, UriKind.Absolute, out var told) ? told.Port : 7400)}, where ADDRESS is one that the other hosts reach."
+        ? $"Start {node} with --listen ADDRESS:{(Uri.TryCreate(url, UriKind.Absolute, out var told) ? told.Port : 7400)}, "
+            + "where ADDRESS is reachable from the other hosts."
         : $"Correct --listen or --advertise of {node}.";
 
     /// <summary>A name that nobody knows here is taken for this node's: its own port is what is certain.</summary>

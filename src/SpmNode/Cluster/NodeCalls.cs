@@ -81,12 +81,16 @@ sealed class NodeCalls : IDisposable
             // The innermost says what went wrong; the others only refer to it.
             var why = failed.GetBaseException().Message.TrimEnd('.');
             throw spm is null
-                ? Silent(why, $"no answer from {Node}: {why}. {(failed is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } ? "Without SPM_TOKEN, ask a node with http://HOST:PORT; or trust the certificate that 'spm access ca' prints." : "Is the node running there?")}", failed is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError })
+                ? Silent(why, $"no answer from {Node}: {why}. "
+                    + (failed is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+                        ? "Without SPM_TOKEN, use http://HOST:PORT; or trust the certificate that 'spm access ca' prints."
+                        : "Is the node running there?"),
+                    failed is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError })
                 : await SpmSilenceAsync(spm, why);
         }
         catch (JsonException garbled)
         {
-            throw Refusal.Unavailable($"{Node}{path} answered something that is not this API's: {garbled.Message} Is that a node?");
+            throw Refusal.Unavailable($"{Node}{path} returned a response that does not match this API: {garbled.Message} Is that a node?");
         }
         catch (TaskCanceledException) when (Stopwatch.GetElapsedTime(started) < http.Timeout)
         {
@@ -95,7 +99,7 @@ sealed class NodeCalls : IDisposable
         catch (TaskCanceledException)
         {
             var why = $"no answer within {http.Timeout.TotalSeconds:0} s";
-            throw spm is null ? Silent(why, $"{Node}: {why}. Trying again is harmless.") : await SpmSilenceAsync(spm, why);
+            throw spm is null ? Silent(why, $"{Node}: {why}. It is safe to retry.") : await SpmSilenceAsync(spm, why);
         }
     }
 
@@ -118,13 +122,14 @@ sealed class NodeCalls : IDisposable
             response.Dispose();
             if (isStrange)
             {
-                throw Refusal.Unavailable($"{Node} is not its pool's SPM any more. Try again in a few seconds.");
+                throw Refusal.Unavailable($"{Node} is no longer the SPM of its pool. Try again in a few seconds.");
             }
             if (there.Authority == asked.Authority)
             {
                 var address = there.GetLeftPart(UriPartial.Authority);
                 throw Refusal.Unavailable(
-                    $"the SPM tells other hosts the address {address}, and there the node answers that was asked, not the SPM. {NodeAddress.Advice("the SPM's node", address)}");
+                    $"the SPM advertises the address {address}, but that leads back to the node that was contacted, not to the SPM. "
+                    + $"{NodeAddress.Advice("the SPM's node", address)}");
             }
             sentOn(next = there);
         }
@@ -147,8 +152,10 @@ sealed class NodeCalls : IDisposable
 
     async Task<Refusal> NoConnectionAsync(Uri? spm, TimeSpan limit)
     {
-        var why = $"took no connection within {limit.TotalSeconds:0} s";
-        return spm is null ? Silent("it " + why, $"{Node} {why}. Is that machine up? Trying again is harmless.", neverSent: true) : await SpmSilenceAsync(spm, "it " + why);
+        var why = $"did not accept a connection within {limit.TotalSeconds:0} s";
+        return spm is null
+            ? Silent("it " + why, $"{Node} {why}. Is that machine up? It is safe to retry.", neverSent: true)
+            : await SpmSilenceAsync(spm, "it " + why);
     }
 
     Refusal Silent(string why, string message, bool neverSent = false) => new(RefusalCode.Unavailable, known?.Describe(why) ?? message) { Silence = why, NeverSent = neverSent };
@@ -187,6 +194,7 @@ sealed class NodeCalls : IDisposable
         var isUnknown = response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed;
         return new Refusal(
             RefusalCode.Unavailable,
-            $"{response.RequestMessage?.RequestUri} answered {(int)response.StatusCode} without a reason of ours: is that a node{(isUnknown ? ", and not older than this program" : "")}?") { IsUnknownThere = isUnknown };
+            $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode} without an spm error message: "
+            + $"is that a node{(isUnknown ? ", and not older than this program" : "")}?") { IsUnknownThere = isUnknown };
     }
 }

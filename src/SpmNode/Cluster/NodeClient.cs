@@ -38,7 +38,8 @@ sealed class NodeClient : IStoragePool
             var answering = await StatusAsync();
             if (answering.Name != host && $"{answering.HostId}" != host)
             {
-                throw Refusal.Unavailable($"{Address} answers for itself when '{host}' is meant: it runs an older version. Ask '{host}' there.");
+                throw Refusal.Unavailable($"{Address} responds for itself instead of forwarding to '{host}': it runs an older version. "
+                    + $"Contact '{host}' directly.");
             }
         }
         return this;
@@ -146,7 +147,8 @@ sealed class NodeClient : IStoragePool
             request.Headers.Range = new RangeHeaderValue(offsetBytes, offsetBytes + length - 1);
             return request;
         }, content => content.ReadAsByteArrayAsync());
-        return bytes.Length == length ? bytes : throw Refusal.Unavailable($"{calls.Node} sent {bytes.Length} bytes where {length} were asked for. Is that a node?");
+        return bytes.Length == length ? bytes : throw Refusal.Unavailable(
+            $"{calls.Node} sent {bytes.Length} bytes, but {length} were requested. Is that a node?");
     }
 
     public Task<VolumeReply> FinishTransferAsync(string transfer) => SendAsync<VolumeReply>(HttpMethod.Post, Transfer(transfer) + "/finish");
@@ -214,5 +216,6 @@ sealed class NodeClient : IStoragePool
     }, once);
 
     Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, bool once = false) => calls.AskAsync(path, ask, async content =>
-        await content.ReadFromJsonAsync<T>(WireJson.Options) ?? throw Refusal.Unavailable($"{calls.Node}{path} answered with nothing."), once);
+        await content.ReadFromJsonAsync<T>(WireJson.Options) ?? throw Refusal.Unavailable(
+            $"{calls.Node}{path} returned an empty response."), once);
 }

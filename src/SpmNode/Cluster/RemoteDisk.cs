@@ -22,7 +22,8 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     public static Task<RemoteDisk> OpenAsync(string url, string? token, string reference, string name, CancellationToken stop) => AskAsync(name, async () =>
     {
         NodeClient Connect(string address) => TokenClient.Of(
-            address, token ?? Environment.GetEnvironmentVariable("SPM_TOKEN"), AnswerLimit, spm: null, isStrange: true, token is null ? "SPM_TOKEN" : "what stands before the '@'");
+            address, token ?? Environment.GetEnvironmentVariable("SPM_TOKEN"), AnswerLimit, spm: null, isStrange: true,
+            token is null ? "SPM_TOKEN" : "the part before the '@'");
 
         var asked = Connect(url);
         NodeClient? spm = null;
@@ -31,7 +32,8 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
             var status = await asked.StatusAsync().WaitAsync(stop);
             spm = status switch
             {
-                { LeaderUrl: null or "" } => throw Refusal.Unavailable("there is no SPM at the moment, or it is not known where it answers. Try again in a few seconds."),
+                { LeaderUrl: null or "" } => throw Refusal.Unavailable(
+                    "there is currently no SPM, or its address is unknown. Try again in a few seconds."),
                 _ when status.LeaderId == status.HostId || status.PassesOn => asked,
                 _ => Connect(status.LeaderUrl),
             };

@@ -36,13 +36,14 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     /// <exception cref="Refusal">Nobody answers there.</exception>
     public static async Task<RemoteMoveSource> OpenAsync(string url, RequestIds ids, TimeProvider clock, Func<string, NodeClient>? connect = null, string? token = null)
     {
-        var source = new RemoteMoveSource(url, ids, clock, connect ?? (address => TokenClient.Of(address, token, AnswerLimit, spm: null, isStrange: true, "what was given as the other pool's token")));
+        var source = new RemoteMoveSource(url, ids, clock, connect ?? (address => TokenClient.Of(
+            address, token, AnswerLimit, spm: null, isStrange: true, "the value given as the other pool's token")));
         try
         {
             var status = await source.At(url).StatusAsync();
             source.Domain = Guid.TryParse(status.Domain, out var domain)
                 ? domain
-                : throw Refusal.Unavailable($"{url} says that it serves domain '{status.Domain}', which is no uuid: is that a node?");
+                : throw Refusal.Unavailable($"{url} reports the domain '{status.Domain}', which is not a UUID: is that a node?");
             // Whoever is asked first may be gone when it counts.
             source.nodes = [url, .. (await source.At(url).HostsAsync()).Select(host => host.Url).OfType<string>().Where(other => other.Length > 0 && other != url)];
             return source;
@@ -63,7 +64,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             var reply = await spm.BeginDepartureAsync(new DepartureRequest(reference, Domain, id));
             if (reply.Domain != Domain)
             {
-                throw Refusal.Unavailable($"the host that should be SPM of domain {Domain} answered that it is not. Nothing was copied.");
+                throw Refusal.Unavailable($"the expected SPM of domain {Domain} reported that it is not the SPM. Nothing was copied.");
             }
             if (reply.Transfer is null)
             {
@@ -113,7 +114,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     {
         if ((await spm.FinishTransferAsync(id)).State != "moved")
         {
-            throw Refusal.Unavailable("what came for the end of the departure is no answer to it.");
+            throw Refusal.Unavailable("the request to complete the departure got no answer that confirms it.");
         }
     }
 
@@ -186,12 +187,14 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
                 silent = refusal;
             }
         }
-        throw silent ?? Refusal.Unavailable($"domain {Domain} has no SPM at the moment, or it is not known where it answers. Try again in a few seconds.");
+        throw silent ?? Refusal.Unavailable(
+            $"domain {Domain} currently has no SPM, or its address is unknown. Try again in a few seconds.");
     }
 
     /// <remarks>Also what the other pool says of its SPM: this host's own sockets are none of its business.</remarks>
     NodeClient At(string url) => url.StartsWith(LocalSocket.Scheme, StringComparison.OrdinalIgnoreCase)
-        ? throw Refusal.Invalid($"'{url}' is no address at which this pool's SPM can ask another pool: http://HOST:PORT is expected.") : clients.GetOrAdd(url, connect);
+        ? throw Refusal.Invalid($"'{url}' is not an address at which this pool's SPM can contact another pool: "
+            + "http://HOST:PORT is expected.") : clients.GetOrAdd(url, connect);
 
     sealed class Leaving(NodeClient spm, string id, long extentBytes, IReadOnlyList<MovedVolume> volumes) : ILeavingChain
     {

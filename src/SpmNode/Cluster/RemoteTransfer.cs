@@ -133,7 +133,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             await spm.EndTaskAsync(transfer);
             if (cancelled && await StateAsync(spm, transfer) == "cancelled")
             {
-                throw new WorkCancelledException("the transfer was cancelled, and nothing is left of it.");
+                throw new WorkCancelledException("the transfer was cancelled and rolled back.");
             }
             throw;
         }
@@ -155,5 +155,5 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     /// <summary>Straight to the SPM: a redirect would send every piece twice. When it is the node that was asked, in the same way: this user may have no other.</summary>
     async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
         ? TokenClient.OfUser(status.LeaderId == status.HostId || status.PassesOn ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
-        : throw Refusal.Unavailable("there is no SPM at the moment, or it is not known where it answers. Try again in a few seconds.");
+        : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.");
 }

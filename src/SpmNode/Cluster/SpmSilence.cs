@@ -24,7 +24,9 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
     public string Describe(string why)
     {
         var said = $"the SPM{(Name is null ? "" : $" '{Name}'")} does not answer at {Url.TrimEnd('/')} ({why.TrimEnd('.')}).";
-        return IsElsewhere ? $"{said} No other host reaches that address. {NodeAddress.Advice("its node", Url)}" : $"{said} {Outlook()} Trying again is harmless.";
+        return IsElsewhere
+            ? $"{said} No other host can reach that address. {NodeAddress.Advice("its node", Url)}"
+            : $"{said} {Outlook()} It is safe to retry.";
     }
 
     /// <summary>When there is an SPM again if this one is dead.</summary>
@@ -34,7 +36,7 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
         var left = Bound - (Silent ?? TimeSpan.Zero);
         return left is null ? $"{since} it is dead, another host takes over."
             : left > TimeSpan.Zero ? $"{since} it is dead, another host takes over within {Seconds(left.Value)}."
-            : $"{since} it is dead, another host should have taken over by now: 'spm status' of each node says why it has not.";
+            : $"{since} it is dead, another host should have taken over by now: 'spm status' on each node shows why it has not.";
     }
 
     static string Seconds(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(time.TotalSeconds):0} s");

@@ -29,7 +29,7 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
         task = await FollowAsync(id is null ? task : task with { Task = id });
         if (task.State == "cancelled" || (stop.IsCancellationRequested && task.State == "failed"))
         {
-            throw new OperationCanceledException($"task {task.Task} was cancelled; nothing of it is left");
+            throw new OperationCanceledException($"task {task.Task} was cancelled and rolled back");
         }
         return task.Error is { } why ? throw new Refusal(Enum.TryParse<RefusalCode>(task.Code, out var code) ? code : RefusalCode.Unavailable, why) : task;
     }
@@ -65,7 +65,7 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
             {
-                throw Refusal.Unknown($"the SPM that worked on it ended before it had begun anything. Try again: it is harmless. {lost.Message}");
+                throw Refusal.Unknown($"the SPM that ran the task stopped before making any change. It is safe to retry. {lost.Message}");
             }
         }
         return task;

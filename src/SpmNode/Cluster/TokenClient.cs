@@ -15,7 +15,9 @@ static class TokenClient
     public static NodeClient Of(string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isStrange, string source)
     {
         var tokens = (given ?? "").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Select(text => AccessToken.Parse(text) ?? throw Refusal.Invalid(
-            text.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal) ? $"{source} is not a whole token: a part of it is missing, or was changed." : $"{source} is not a token: {AccessToken.Kind}.… is expected, as 'spm access add' prints it.")).ToList();
+            text.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal)
+                ? $"{source} is not a complete token: part of it is missing or was altered."
+                : $"{source} is not a token: {AccessToken.Kind}.… is expected, as printed by 'spm access add'.")).ToList();
         if (tokens.Count == 0 || !Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme == LocalSocket.Scheme)
         {
             return new NodeClient(url, timeout, spm: spm, isStrange: isStrange);

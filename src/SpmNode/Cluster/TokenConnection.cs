@@ -68,17 +68,20 @@ sealed class TokenConnection : DelegatingHandler
         using var response = await base.SendAsync(request, stop);
         if (!response.IsSuccessStatusCode || await ReadAsync(response) is not { } named)
         {
-            throw Refusal.Unavailable($"{node} does not say to which pool it belongs, so no token was sent. A node that was started just now does so a few seconds later; one of an older version takes no tokens.");
+            throw Refusal.Unavailable($"{node} does not identify its pool, so no token was sent. "
+                + "A node that has just started needs a few seconds; older versions do not accept tokens.");
         }
         var pin = AccessToken.PinOf(named);
         var fitting = tokens.FirstOrDefault(token => token.Pin == pin);
         if (fitting is null && !isHere)
         {
-            throw new Refusal(RefusalCode.Denied, $"SPM_TOKEN has no token for the pool of {node}, so nothing was sent. Those of that pool begin with {AccessToken.Kind}.{pin}; 'spm access list' on one of its hosts shows them.");
+            throw new Refusal(RefusalCode.Denied, $"SPM_TOKEN has no token for the pool of {node}, so nothing was sent. "
+                + $"Tokens of that pool begin with {AccessToken.Kind}.{pin}; 'spm access list' on one of its hosts shows them.");
         }
         authority = named;
         return unproven.TrueForAll(IsSigned) ? fitting
-            : throw new Refusal(RefusalCode.Denied, $"whoever answers at {node} has not proven to be a host of the pool, so no token was sent. Does something stand between you and the pool?");
+            : throw new Refusal(RefusalCode.Denied, $"the server at {node} did not authenticate as a host of the pool, "
+                + "so no token was sent. Is something intercepting the connection?");
     }
 
     static async Task<X509Certificate2?> ReadAsync(HttpResponseMessage response)

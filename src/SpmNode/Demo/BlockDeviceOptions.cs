@@ -17,7 +17,7 @@ sealed record BlockDeviceOptions(IReadOnlyList<KeyValuePair<string, string>> Pai
             var equals = part.IndexOf('=', StringComparison.Ordinal);
             if (equals <= 0)
             {
-                throw Refusal.Damaged($"'{text}' is not what QEMU's -blockdev takes: '{part}' has no '='.");
+                throw Refusal.Damaged($"'{text}' is not a valid QEMU -blockdev argument: '{part}' has no '='.");
             }
             pairs.Add(new(part[..equals], part[(equals + 1)..].Replace('\0', ',')));
         }

@@ -63,7 +63,7 @@ sealed class ChildProcesses : IDisposable
         {
             ProcessIdentity.Of(process.Id)?.Signal(Native.SIGKILL);
             stop.ThrowIfCancellationRequested();
-            throw Refusal.Unavailable($"{program} did not end within {patience.TotalSeconds:0} s and was killed.");
+            throw Refusal.Unavailable($"{program} did not exit within {patience.TotalSeconds:0} s and was killed.");
         }
     }
 

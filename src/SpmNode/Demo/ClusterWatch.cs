@@ -68,11 +68,11 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         {
             if (nodes.FirstOrDefault(node => node.Process.HasExited) is { } dead)
             {
-                throw Refusal.Unavailable($"{dead.Name} ended with exit code {dead.Process.ExitCode} while waiting for {what}.");
+                throw Refusal.Unavailable($"{dead.Name} exited with code {dead.Process.ExitCode} while waiting for {what}.");
             }
             if (Stopwatch.GetElapsedTime(waiting) > patience)
             {
-                throw Refusal.Unavailable($"no {what} within {patience.TotalSeconds:0} s; the nodes say: "
+                throw Refusal.Unavailable($"no {what} within {patience.TotalSeconds:0} s; the nodes report: "
                     + string.Join(", ", nodes.Select(node => $"{node.Name} {StatusOf(node)?.Role ?? "nothing"}")));
             }
             await Task.Delay(20, stop);

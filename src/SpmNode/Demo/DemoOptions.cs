@@ -25,7 +25,7 @@ public sealed record DemoOptions(int Hosts, TimeSpan Writing, string? Lun, strin
         }
         if (Writing.TotalSeconds is < 5 or > 3600)
         {
-            throw Refusal.Invalid($"--seconds {Writing.TotalSeconds:0}: give 5 to 3600 seconds.");
+            throw Refusal.Invalid($"--seconds {Writing.TotalSeconds:0}: specify 5 to 3600 seconds.");
         }
         return this;
     }

@@ -72,11 +72,11 @@ sealed class DemoQemu : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            throw Refusal.Unavailable($"{process.Name} (QEMU, process {process.Pid}) did not end within 30 s of being told to.");
+            throw Refusal.Unavailable($"{process.Name} (QEMU, process {process.Pid}) did not exit within 30 s of the request to quit.");
         }
         if (process.ExitCode != 0)
         {
-            throw Refusal.Unavailable($"{process.Name} (QEMU) ended with exit code {process.ExitCode}.");
+            throw Refusal.Unavailable($"{process.Name} (QEMU) exited with code {process.ExitCode}.");
         }
     }
 
@@ -136,11 +136,11 @@ sealed class DemoQemu : IAsyncDisposable
                 {
                     throw Refusal.Unavailable(process.ExitCode == ToolOutcome.Missing
                         ? $"{emulator.Program} is not installed: install {emulator.Package}."
-                        : $"QEMU ended with exit code {process.ExitCode}: {LogTail.Of(log)}");
+                        : $"QEMU exited with code {process.ExitCode}: {LogTail.Of(log)}");
                 }
                 if (attempt >= 1000)
                 {
-                    throw Refusal.Unavailable($"QEMU does not open its monitor {path}: {failed.Message}");
+                    throw Refusal.Unavailable($"QEMU did not open its monitor {path}: {failed.Message}");
                 }
                 await Task.Delay(10, stop);
             }

@@ -34,7 +34,7 @@ static class DemoRun
             Output.WriteJson(summary);
             return;
         }
-        Output.WriteTable(["", "what", "found by"],
+        Output.WriteTable(["", "what", "checked by"],
         [
             .. summary.Verified.Select(fact => new[] { fact.Ok ? "ok" : "FAILED", fact.What, fact.Tool }),
             .. (summary.Skipped ?? []).Select(fact => new[] { "skipped", fact.What, fact.Tool }),
@@ -45,15 +45,16 @@ static class DemoRun
             .. summary.Kind == "file" ? [] : (string[][])
             [
                 ["extends", $"{summary.Extends}, of which {summary.ExtendsDuringFailover} during the failover"],
-                ["latency", $"p50 {summary.LatencyP50Milliseconds:0.0} ms, max {summary.LatencyMaxMilliseconds:0.0} ms (without those during the failover)"],
+                ["latency", $"p50 {summary.LatencyP50Milliseconds:0.0} ms, "
+                    + $"max {summary.LatencyMaxMilliseconds:0.0} ms (excluding those during the failover)"],
             ],
             ["guest write errors", $"{summary.GuestWriteErrors}"],
-            ["slowest write", $"{summary.SlowestWriteMilliseconds:0} ms (the failover included)"],
+            ["slowest write", $"{summary.SlowestWriteMilliseconds:0} ms (including the failover)"],
             ["failover", $"{summary.FailoverSeconds:0.00} s, bound {summary.FailoverBoundSeconds:0.0} s"],
             ["commits", $"{summary.Commits}, {summary.RequestsPerCommit:0.00} requests each"],
         ]);
         Console.Out.WriteLine();
-        Console.Out.WriteLine("What the pool has recorded, as 'spm events' prints it:");
+        Console.Out.WriteLine("The pool's event log, as printed by 'spm events':");
         Output.WriteTable(EventRows.Columns, EventRows.Of(summary.History ?? []));
         if (options.Keep is { } kept)
         {
@@ -61,6 +62,6 @@ static class DemoRun
             Console.Out.WriteLine($"Kept in {Path.GetFullPath(kept)}: the logs{(options.Lun is null ? " and the LUN" : "")}.");
         }
         Console.Out.WriteLine();
-        Console.Out.WriteLine(summary.Held ? "All held." : "NOT all held.");
+        Console.Out.WriteLine(summary.Held ? "All checks passed." : "Some checks FAILED.");
     }
 }

@@ -22,9 +22,12 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
 
     public async Task<(DemoSummary Summary, IReadOnlyList<string> Broken)> RunAsync(CancellationToken stop)
     {
-        view.Say($"timeouts of the demo: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} s{(options.OnFiles ? "" : ", UNSAFE for data that matters")}");
-        view.Say(options.OnFiles ? $"the default of a pool in a directory is 10 s: there it takes up to {new LeaseTiming(Usual.IoTimeout, TimeSpan.Zero).FailoverBound.TotalSeconds:0.#} s, and no guest notices"
-            : $"the defaults of a pool are 10 s and a watchdog within 60 s: there it takes up to {Usual.FailoverBound.TotalSeconds:0.#} s, and guests that need space meanwhile pause");
+        view.Say($"demo timeouts: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} "
+            + $"s{(options.OnFiles ? "" : ", UNSAFE for data that matters")}");
+        view.Say(options.OnFiles ? "the default for a pool in a directory is 10 s: failover then takes up to "
+            + $"{new LeaseTiming(Usual.IoTimeout, TimeSpan.Zero).FailoverBound.TotalSeconds:0.#} s, and guests are not affected"
+            : $"the defaults for a pool are 10 s and a 60 s watchdog: failover then takes up to {Usual.FailoverBound.TotalSeconds:0.#} s, "
+                + "and guests that need space meanwhile are paused");
         var lun = await CreateDomainAsync(stop);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var nodes = await Task.WhenAll(Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, lun, id, stop)));
@@ -34,7 +37,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         List<DemoGuest> guests = [];
         try
         {
-            await cluster.WaitForAsync("leader that all hosts know", Agreed, ElectionPatience, stop);
+            await cluster.WaitForAsync("leader known to all hosts", Agreed, ElectionPatience, stop);
             view.Say($"{cluster.Leader!.Name} is the SPM, epoch {cluster.StatusOf(cluster.Leader)!.Epoch}");
             var bound = cluster.StatusOf(cluster.Leader)!.FailoverBoundSeconds;
             var killAfter = options.Writing * KillAfter;
@@ -51,7 +54,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             var history = await cluster.Alive.First().Api.EventsAsync(stop);
             await watching.CancelAsync();
             await watch;
-            view.Say("guests are off; independent tools look at what is there");
+            view.Say("guests are stopped; verifying the storage with independent tools");
             var (verified, skipped) = await new DemoVerdict(children, run, cluster, lun, view, broken).RunAsync(guests, stop);
             return (Summarise(cluster, guests, failover, verified, skipped) with { History = history }, broken);
         }
@@ -86,9 +89,9 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             NodeProcess.ProgramPath, ["domain", "create", "--lun", lun, "--io-timeout", "1", "--watchdog-timeout", "0"], TimeSpan.FromMinutes(2), stop);
         if (created.ExitCode != 0)
         {
-            throw Refusal.Conflict($"{created.Words} The demo takes nothing but an empty LUN and wipes none.");
+            throw Refusal.Conflict($"{created.Words} The demo requires an empty LUN and never wipes one.");
         }
-        view.Say($"made a storage domain on {lun}");
+        view.Say($"created a storage domain on {lun}");
         return lun;
     }
 
@@ -102,7 +105,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         {
             throw Refusal.Conflict(created.Words);
         }
-        view.Say($"made a storage domain in {parent}");
+        view.Say($"created a storage domain in {parent}");
         return Path.Combine(parent, $"{domain}");
     }
 
@@ -131,12 +134,13 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         try
         {
             await Task.Delay(killAfter, stop);
-            view.Say($"killing the SPM, {cluster.Leader?.Name} (SIGKILL); the guests go on writing");
+            view.Say($"killing the SPM, {cluster.Leader?.Name} (SIGKILL); the guests keep writing");
             var failover = await Failover.RunAsync(cluster, board, stop);
             if (failover.Successor is not { } successor)
             {
                 throw Refusal.Unavailable(
-                    $"nobody took over from {failover.Killed.Name} within three times the bound of {failover.BoundSeconds:0.0} s; --keep DIR keeps the logs.");
+                    $"no host took over from {failover.Killed.Name} within three times the bound of {failover.BoundSeconds:0.0} s; "
+                    + "--keep DIR keeps the logs.");
             }
             view.Say($"{successor.Name} is the SPM after {failover.Seconds:0.00} s (bound {failover.BoundSeconds:0.0} s)");
             recovered.SetResult();
@@ -145,7 +149,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            throw Refusal.Unavailable("the guests did not get their data written: "
+            throw Refusal.Unavailable("the guests did not finish writing their data: "
                 + string.Join(", ", guests.Select(guest => $"{guest.Name} {guest.Writer.WrittenBytes >> 20} MiB {guest.Writer.FirstError}")));
         }
         finally

@@ -23,7 +23,8 @@ sealed class DemoVerdict(
             Add(fact);
         }
         var members = await Task.WhenAll(cluster.Alive.Select(node => node.Api.StatusAsync(stop)));
-        var leader = members.FirstOrDefault(ClusterWatch.IsLeading) ?? throw Refusal.Unavailable("no host leads any more at the end of the run.");
+        var leader = members.FirstOrDefault(ClusterWatch.IsLeading) ?? throw Refusal.Unavailable(
+            "no host is the SPM at the end of the run.");
         var pool = await cluster.Alive.First().Api.VolumesAsync(stop);
 
         var isDirectory = Directory.Exists(lun);
@@ -36,7 +37,7 @@ sealed class DemoVerdict(
         var alive = cluster.Alive.ToList();
         await EndAsync(alive.Where(node => node.HostId != leader.HostId));
         await EndAsync(alive.Where(node => node.HostId == leader.HostId));
-        view.Say("all nodes handed over and ended");
+        view.Say("all nodes handed over and exited");
         if (lvm is not null && report is not null)
         {
             Add(LvmCheck.Group(await lvm.CheckAsync(leader.Domain, stop), leader.Domain));
@@ -127,11 +128,11 @@ sealed class DemoVerdict(
         {
             if (!await node.Process.EndAsync(NodePatience))
             {
-                broken.Add($"{node.Name} did not end within {NodePatience.TotalSeconds:0} s of SIGTERM and was killed.");
+                broken.Add($"{node.Name} did not exit within {NodePatience.TotalSeconds:0} s of SIGTERM and was killed.");
             }
             else if (node.Process.ExitCode != 0)
             {
-                broken.Add($"{node.Name} ended with exit code {node.Process.ExitCode}: {LogTail.Of(run.Log(node.Name))}");
+                broken.Add($"{node.Name} exited with code {node.Process.ExitCode}: {LogTail.Of(run.Log(node.Name))}");
             }
         }));
 }

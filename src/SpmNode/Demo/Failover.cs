@@ -14,7 +14,7 @@ sealed record Failover(NodeProcess Killed, NodeProcess? Successor, TimeSpan Kill
     /// <summary>Waits at most three times the bound: what takes longer has failed, by how much is of no interest.</summary>
     public static async Task<Failover> RunAsync(ClusterWatch cluster, DemoBoard board, CancellationToken stop)
     {
-        var leader = cluster.Leader ?? throw Refusal.Unavailable("no host leads, so there is no SPM to kill.");
+        var leader = cluster.Leader ?? throw Refusal.Unavailable("no host is the SPM, so there is none to kill.");
         // Asked afresh: a successor must lead with a higher epoch than the last one the victim had.
         var before = await leader.Api.StatusAsync(stop);
         var killedAt = cluster.Elapsed;

@@ -52,7 +52,7 @@ sealed class NodeApi(string url) : IDisposable
         }
         catch (JsonException wrong)
         {
-            throw Refusal.Damaged($"{url}{path} answered with something else than {typeof(T).Name}: {wrong.Message}");
+            throw Refusal.Damaged($"{url}{path} did not return a {typeof(T).Name}: {wrong.Message}");
         }
     }
 

@@ -42,7 +42,7 @@ sealed class NodeProcess : IDisposable
         {
             if (process.HasExited)
             {
-                throw Refusal.Unavailable($"{process.Name} ended with exit code {process.ExitCode}: {LogTail.Of(log)}");
+                throw Refusal.Unavailable($"{process.Name} exited with code {process.ExitCode}: {LogTail.Of(log)}");
             }
             try
             {
@@ -50,7 +50,7 @@ sealed class NodeProcess : IDisposable
             }
             catch (OperationCanceledException) when (!stop.IsCancellationRequested)
             {
-                throw Refusal.Unavailable($"{process.Name} did not open its interface within 60 s: {LogTail.Of(log)}");
+                throw Refusal.Unavailable($"{process.Name} did not open its API within 60 s: {LogTail.Of(log)}");
             }
         }
         return (await File.ReadAllTextAsync(file, stop)).Trim();

@@ -64,7 +64,7 @@ public sealed class PatternData
         var words = MemoryMarshal.Cast<byte, ulong>(cell[..CellBytes]);
         var offset = words[0] ^ tag;
         return (words[0] | words[1]) == 0 ? "zeros"
-            : (offset + tag) * Multiplier == words[1] ? $"what belongs at offset {offset}"
+            : (offset + tag) * Multiplier == words[1] ? $"the data for offset {offset}"
             : $"foreign bytes {Convert.ToHexString(cell[..CellBytes])}";
     }
 

@@ -45,7 +45,7 @@ sealed class RunDirectory : IDisposable
     {
         if (!OperatingSystem.IsLinux())
         {
-            throw Refusal.Unavailable("this starts and ends processes in ways that only Linux offers: run it on Linux.");
+            throw Refusal.Unavailable("this command manages processes with Linux-only features: run it on Linux.");
         }
         var name = UnusedName();
         var place = Places().FirstOrDefault(place => place.Length + 1 + name.Length <= LongestPath)
@@ -100,14 +100,15 @@ sealed class RunDirectory : IDisposable
     {
         if (File.Exists(System.IO.Path.Combine(Data, "lun")))
         {
-            throw Refusal.Conflict($"{Data} already holds the LUN of an earlier run: remove it or name another directory with --keep.");
+            throw Refusal.Conflict(
+                $"{Data} already contains the LUN of an earlier run: remove it or specify another directory with --keep.");
         }
         Directory.CreateDirectory(Data);
         var free = new DriveInfo(Data).AvailableFreeSpace;
         if (free < neededBytes)
         {
-            throw Refusal.NoSpace($"{Data} has {free >> 20} MiB free and {neededBytes >> 20} are needed: "
-                + "make room, or set TMPDIR (or --keep) to a directory on a larger file system.");
+            throw Refusal.NoSpace($"{Data} has {free >> 20} MiB free but {neededBytes >> 20} are needed: free up space, "
+                + "or set TMPDIR (or --keep) to a directory on a larger file system.");
         }
     }
 }

@@ -48,7 +48,8 @@ sealed class LunJournal : AsyncWriteJournal
             try
             {
                 List<EventEntry> group = [.. ((IEnumerable<IPersistentRepresentation>)write.Payload).Select(EntryOf)];
-                why = EventStore.IsTooLarge(group) ? new NotSupportedException("what has to be written together is too large for one block of the pool's history") : null;
+                why = EventStore.IsTooLarge(group) ? new NotSupportedException(
+                    "the data that must be written together does not fit in one block of the event log") : null;
                 if (why is null)
                 {
                     groups.Add(group);

@@ -55,7 +55,7 @@ sealed class TermHistory
     {
         if (await Task.WhenAny(starting, Task.Delay(Patience)) != starting)
         {
-            return (0, false, new TimeoutException($"the LUN does not answer within {Patience.TotalSeconds:0} s"));
+            return (0, false, new TimeoutException($"the LUN did not respond within {Patience.TotalSeconds:0} s"));
         }
         var system = await starting;
         if (life is null || life.Ended.Task.IsCompleted)

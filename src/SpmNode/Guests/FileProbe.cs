@@ -19,7 +19,7 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
     {
         if (volume.Domain != domain.Uuid || activator.Find(volume.Volume) is not { } there)
         {
-            return new StorageVerdict.Broken("its volume is not active on this host any more, so it is not continued");
+            return new StorageVerdict.Broken("its volume is no longer active on this host, so it is not resumed");
         }
         try
         {
@@ -32,11 +32,12 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
         }
         if (!membership.IsValid)
         {
-            return new StorageVerdict.Broken("this node does not hold its host id now, so it is not continued");
+            return new StorageVerdict.Broken("this node does not currently hold its host id, so it is not resumed");
         }
         if (continued.TryGetValue(volume.Volume, out var before) && clock.GetElapsedTime(before) < TooSoon)
         {
-            return new StorageVerdict.Broken("the storage answers, and the guest's requests still fail: this host was cut off for so long that the server took its lock away. Start the guest anew");
+            return new StorageVerdict.Broken("the storage responds, but the guest's I/O still fails: "
+                + "this host was disconnected for so long that the server revoked its lock. Restart the guest");
         }
         continued[volume.Volume] = clock.GetTimestamp();
         return new StorageVerdict.Whole();

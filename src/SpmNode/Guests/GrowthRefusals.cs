@@ -38,7 +38,8 @@ sealed class GrowthRefusals(TimeProvider clock)
         if (refusal is null && before?.WithoutSpmSince is { } since && clock.GetElapsedTime(since) >= WorthTelling)
         {
             var waited = Math.Round(clock.GetElapsedTime(since).TotalSeconds, 2);
-            History.Note(PoolEvent.Of(EventKind.ExtendWaited, string.Create(CultureInfo.InvariantCulture, $"volume {volume} got its space after {waited} s: no SPM answered before"))
+            History.Note(PoolEvent.Of(EventKind.ExtendWaited, string.Create(CultureInfo.InvariantCulture,
+                $"volume {volume} was extended after {waited} s: no SPM responded until then"))
                 with { Volume = $"{volume}", Seconds = waited });
         }
     }
@@ -70,6 +71,8 @@ sealed class GrowthRefusals(TimeProvider clock)
     static string Describe(IEnumerable<KeyValuePair<Guid, Last>> same)
     {
         var (volumes, why) = (same.Count(), same.MaxBy(one => one.Value.At).Value.Why!.Message);
-        return volumes == 1 ? $"volume {same.First().Key} needs space and does not get it: {why}" : $"{volumes} volumes of this host need space and do not get it: {why}";
+        return volumes == 1
+            ? $"volume {same.First().Key} needs space but cannot be extended: {why}"
+            : $"{volumes} volumes on this host need space but cannot be extended: {why}";
     }
 }

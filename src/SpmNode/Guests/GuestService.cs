@@ -96,7 +96,7 @@ sealed class GuestService(
                 catch (Refusal refusal)
                 {
                     // Named anew meanwhile, or written by another version.
-                    log.Warn($"guest '{guest.Name}' is not watched again: {refusal.Message}");
+                    log.Warn($"cannot resume watching guest '{guest.Name}': {refusal.Message}");
                 }
             }
         }
@@ -110,7 +110,7 @@ sealed class GuestService(
             // One that an earlier life watched, and this one not yet, is forgotten, too.
             if (!guests.TryRemove(name, out guest) & Kept().RemoveAll(other => other.Name == name) == 0)
             {
-                throw Refusal.NotFound($"no guest '{name}' is watched here.");
+                throw Refusal.NotFound($"guest '{name}' is not watched by this node.");
             }
             Write();
         }
@@ -155,7 +155,8 @@ sealed class GuestService(
         return new GrowthReply(
             weighed.BytesPerSecond, weighed.Latency.TotalSeconds, weighed.Factor, weighed.AwaitedBytes, weighed.MinimumWatermarkBytes, weighed.WatermarkBytes,
             weighed.Span.TotalSeconds, weighed.LastingBytes, weighed.MinimumChunkBytes, weighed.MaximumChunkBytes, weighed.ChunkBytes,
-            weighed.IsMeasured ? $"measured: highest write by QEMU's threshold events and looks, slowest of the recent {disk.Extends} extends"
+            weighed.IsMeasured ? "measured: highest write from QEMU's threshold events and polling, "
+                + $"slowest of the last {disk.Extends} extends"
                 : "not measured yet: the minimum");
     }
 
@@ -165,27 +166,28 @@ sealed class GuestService(
     {
         if (string.IsNullOrWhiteSpace(request.Qmp) || !Path.IsPathRooted(request.Qmp))
         {
-            throw Refusal.Invalid($"'{request.Qmp}' is not the path of a QMP socket: give the full path that QEMU was started with (-qmp unix:PATH,server=on,wait=off).");
+            throw Refusal.Invalid($"'{request.Qmp}' is not the path of a QMP socket: "
+                + "specify the absolute path that QEMU was started with (-qmp unix:PATH,server=on,wait=off).");
         }
         var name = request.Name is { Length: > 0 } given ? given : Path.GetFileNameWithoutExtension(request.Qmp);
         if (name.Length == 0 || name.Contains('/') || name.Any(char.IsControl) || name is "." or "..")
         {
             // It is a part of the address by which the guest is forgotten.
-            throw Refusal.Invalid($"'{name}' cannot be a guest's name: give one without '/' and control characters (--name).");
+            throw Refusal.Invalid($"'{name}' is not a valid guest name: it must not contain '/' or control characters (--name).");
         }
         if (name.Length > LongestName)
         {
-            throw Refusal.Invalid($"a guest's name has at most {LongestName} characters, and this one has {name.Length}. Give --name.");
+            throw Refusal.Invalid($"a guest name is limited to {LongestName} characters, and this one has {name.Length}. Specify --name.");
         }
         if (guests.TryGetValue(name, out var known) && known.Qmp != request.Qmp)
         {
-            throw Refusal.Conflict($"a guest '{name}' is watched at {known.Qmp} already. "
-                + (known.Watch.State.Connected ? "Give this one another name."
+            throw Refusal.Conflict($"a guest '{name}' is already watched at {known.Qmp}. "
+                + (known.Watch.State.Connected ? "Choose another name for this one."
                     : $"It is not connected: 'spm guest forget {name}' frees the name."));
         }
         if (request.Agent is { } agent && !Path.IsPathRooted(agent))
         {
-            throw Refusal.Invalid($"'{agent}' is not the full path of the guest agent's socket.");
+            throw Refusal.Invalid($"'{agent}' is not the absolute path of the guest agent's socket.");
         }
         var pauses = ResumeBehaviors.Policy(request, Before(name, request.Qmp));
         var guest = guests.GetOrAdd(name, _ => Start(name, request.Qmp, pauses));
@@ -219,7 +221,7 @@ sealed class GuestService(
             }
             catch (IOException failed)
             {
-                log.Warn($"who was watched before is not known, have each guest watched again: {failed.Message}");
+                log.Warn($"the list of watched guests cannot be read; watch each guest again: {failed.Message}");
             }
         }
         return kept;
@@ -233,7 +235,7 @@ sealed class GuestService(
         }
         catch (IOException failed)
         {
-            log.Warn($"a node that starts again will not know who is watched: {failed.Message}");
+            log.Warn($"the list of watched guests will not survive a restart of the node: {failed.Message}");
         }
     }
 
@@ -264,7 +266,8 @@ sealed class GuestService(
         /// <summary>More than the longest measurement asks for; the histogram keeps the rest.</summary>
         const int LatenciesKept = 4096;
 
-        const string NoDiskHere = "this node serves no disk that it writes to, so none grows; watch it at the node of its own host";
+        const string NoDiskHere =
+            "this node serves none of the disks that it writes to, so none is extended; watch it from the node on its own host";
 
         readonly CancellationTokenSource stop = new();
         readonly Dictionary<VolumeKey, (long Extends, List<double> Milliseconds)> history = [];
@@ -332,8 +335,9 @@ sealed class GuestService(
                 if (state.StandsOnError != stood)
                 {
                     stood = state.StandsOnError;
-                    log.Tell(stood ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' {(stood ? $"stands on a storage error; its resume behavior is {ResumeBehaviors.Name(state.Policy.Behavior)}"
-                        : state.Connected ? $"stands on no storage error any more: {state.RunStatus}" : state.Detail)}");
+                    log.Tell(stood ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' " + (stood
+                        ? $"is paused on a storage error; its resume behavior is {ResumeBehaviors.Name(state.Policy.Behavior)}"
+                        : state.Connected ? $"is no longer paused on a storage error: {state.RunStatus}" : state.Detail));
                 }
                 foreach (var disk in state.Disks.Where(disk => disk.LastLatency is not null))
                 {

@@ -12,7 +12,7 @@ sealed class LocalProbe(IDiskFiles files, Func<VolumeKey, string?> pathOf) : ISt
     {
         if (pathOf(volume) is not { } path)
         {
-            return new StorageVerdict.Broken("its volume is not active on this host any more, so it is not continued");
+            return new StorageVerdict.Broken("its volume is no longer active on this host, so it is not resumed");
         }
         try
         {

@@ -24,7 +24,7 @@ static class ResumeBehaviors
         {
             policy = Names.IndexOf(name) is >= 0 and var behavior
                 ? policy with { Behavior = (ResumeBehavior)behavior }
-                : throw Refusal.Invalid($"'{name}' is no resume behavior: give one of {string.Join(", ", Names)}.");
+                : throw Refusal.Invalid($"'{name}' is not a resume behavior: specify one of {string.Join(", ", Names)}.");
         }
         if (request.KillAfterSeconds is not { } seconds)
         {
@@ -32,11 +32,11 @@ static class ResumeBehaviors
         }
         if (policy.Behavior is not ResumeBehavior.Kill)
         {
-            throw Refusal.Invalid("a time to kill after is for the resume behavior 'kill' only.");
+            throw Refusal.Invalid("a kill timeout applies only to the resume behavior 'kill'.");
         }
         // Whoever looks every two seconds cannot keep less; a day is a mistake in the unit.
         return seconds is >= 10 and <= 86_400
             ? policy with { KillAfter = TimeSpan.FromSeconds(seconds) }
-            : throw Refusal.Invalid($"a guest is killed after 10 to 86400 seconds, not {seconds}.");
+            : throw Refusal.Invalid($"the kill timeout must be 10 to 86400 seconds, not {seconds}.");
     }
 }

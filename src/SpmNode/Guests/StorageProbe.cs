@@ -42,7 +42,7 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
     {
         if (volume.Domain != domain || activator().Find(volume.Volume) is not { } there || there.Export.IsClosed)
         {
-            return new StorageVerdict.Broken("its volume is not active on this host any more, so it is not continued");
+            return new StorageVerdict.Broken("its volume is no longer active on this host, so it is not resumed");
         }
         try
         {
@@ -55,7 +55,7 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
             // R11: strictly, a map that cannot be believed does not say that it is ours.
             if (own.UseOf(there.Slot) != SlotUse.ReadWrite || !own.IsOwn(there.Slot, membership.Identity.MapOwner))
             {
-                return new StorageVerdict.Broken("its volume is not marked as active for writing on this host, so it is not continued");
+                return new StorageVerdict.Broken("its volume is not marked as active for writing on this host, so it is not resumed");
             }
         }
         catch (IOException failed)
@@ -65,7 +65,7 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
         // Read last, since the storage may have kept us waiting. R12: without a host id what runs goes on, and nothing begins anew.
         if (!membership.IsValid)
         {
-            return new StorageVerdict.Broken("this node does not hold its host id now, so it is not continued");
+            return new StorageVerdict.Broken("this node does not currently hold its host id, so it is not resumed");
         }
         return ReferenceEquals(activator().Find(volume.Volume), there) && !there.Export.IsClosed
             ? new StorageVerdict.Whole()

@@ -99,7 +99,7 @@ sealed class VolumeGrowth(
         }
         catch (IOException failed)
         {
-            return Refusal.Unavailable($"the SPM's answer for volume {volume} cannot be compared with the metadata: {failed.Message}");
+            return Refusal.Unavailable($"the SPM's reply for volume {volume} cannot be checked against the metadata: {failed.Message}");
         }
     }
 
@@ -109,11 +109,13 @@ sealed class VolumeGrowth(
         if (reply.Volume != volume.ToString())
         {
             // R12: it answers what was asked, or it is not loaded.
-            return Refusal.Damaged($"asked for volume {volume}, the SPM answered for '{reply.Volume}'; its segments are not loaded.");
+            return Refusal.Damaged(
+                $"the request was for volume {volume}, but the SPM replied for '{reply.Volume}'; its segments are not loaded.");
         }
         if (!membership.IsValid)
         {
-            return Refusal.Unavailable("this node does not hold its host id now, so no answer of an SPM is loaded. What is active goes on.");
+            return Refusal.Unavailable(
+                "this node does not currently hold its host id, so replies from the SPM are not loaded. Active volumes keep working.");
         }
         return await activator().GrowAsync(volume, reply) switch
         {

@@ -44,11 +44,13 @@ sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, 
         }
         if (left < Least)
         {
-            return Refusal.NoSpace($"{place} is full: {SizeText.Format(left)} are free. Delete volumes, or make it larger; guests that stand then go on");
+            return Refusal.NoSpace(
+                $"{place} is full: {SizeText.Format(left)} are free. Delete volumes or enlarge it; paused guests then resume");
         }
         if (continued.TryGetValue(volume, out var last) && clock.GetElapsedTime(last.At) < TooSoon && left < last.FreeBytes + Least)
         {
-            return Refusal.NoSpace($"{place} takes no more, though {SizeText.Format(left)} are free: a quota may be reached. Raise it; guests that stand then go on");
+            return Refusal.NoSpace($"{place} rejects writes although {SizeText.Format(left)} are free: a quota may have been reached. "
+                + "Raise it; paused guests then resume");
         }
         continued[volume] = (clock.GetTimestamp(), left);
         return null;

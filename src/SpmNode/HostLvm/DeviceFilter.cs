@@ -46,7 +46,8 @@ static class DeviceFilter
         }
         catch (ArgumentException)
         {
-            throw Refusal.Invalid($"the pattern '{pattern}' in devices/global_filter cannot be read here; nothing is changed. Look at it with lvmconfig devices/global_filter.");
+            throw Refusal.Invalid($"the pattern '{pattern}' in devices/global_filter cannot be parsed; nothing was changed. "
+                + "Inspect it with lvmconfig devices/global_filter.");
         }
     }
 

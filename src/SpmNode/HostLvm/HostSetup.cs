@@ -14,7 +14,8 @@ static partial class HostSetup
 {
     const string Filter = "devices/global_filter";
 
-    const string Initramfs = "the host's own groups are found as before. An initramfs has its own copy of these files, which matters only where a group is activated there (dracut -f, update-initramfs -u).";
+    const string Initramfs = "the host's own volume groups are found as before. An initramfs has its own copy of these files, "
+        + "which matters only if it activates a volume group (dracut -f, update-initramfs -u).";
 
     /// <exception cref="Refusal">It cannot be told without guessing.</exception>
     public static HostPlan Plan(HostFiles files, IReadOnlyList<HostLun> luns)
@@ -24,18 +25,20 @@ static partial class HostSetup
         if (files.DevicesFile is { } devices && UsesDevicesFile(conf, local, files.Conf ?? []))
         {
             RefuseListed(Encoding.Latin1.GetString(devices), luns);
-            return new HostPlan.Nothing("lvm2 opens only what its devices file names (devices/use_devicesfile = 1), and none of the LUNs is there");
+            return new HostPlan.Nothing(
+                "lvm2 opens only the devices in its devices file (devices/use_devicesfile = 1), and none of the LUNs is listed there");
         }
         if (local.Find(Filter) is { } own)
         {
             return luns.All(lun => DeviceFilter.Judge(own, lun.Names).Rejected)
-                ? new HostPlan.Nothing($"lvmlocal.conf rejects them already in its own {Filter}")
-                : throw Refusal.Conflict($"lvmlocal.conf has a {Filter} of its own; it is not replaced. Put these in front of its patterns: {string.Join(", ", luns.SelectMany(Wanted).Select(pattern => $"\"{pattern}\""))}.");
+                ? new HostPlan.Nothing($"lvmlocal.conf already rejects them in its own {Filter}")
+                : throw Refusal.Conflict($"lvmlocal.conf has its own {Filter}, which is not replaced. Insert these before its patterns: "
+                    + $"{string.Join(", ", luns.SelectMany(Wanted).Select(pattern => $"\"{pattern}\""))}.");
         }
         var others = conf.Find(Filter) ?? [];
         if (block.Lines.Count == 0 && luns.All(lun => DeviceFilter.Judge(others, lun.Names).Rejected))
         {
-            return new HostPlan.Nothing($"{Filter} of lvm.conf rejects them already");
+            return new HostPlan.Nothing($"{Filter} in lvm.conf already rejects them");
         }
         // One rejected name is enough, and a LUN gets more of them: udev adds one for the label that a domain gives it.
         var open = luns.Where(lun => !DeviceFilter.Judge([.. block.Patterns, .. others], lun.Names).Rejected);
@@ -44,12 +47,14 @@ static partial class HostSetup
         {
             if (DeviceFilter.Judge([.. ours, .. others], lun.Names) is { Rejected: false } judged)
             {
-                throw Refusal.Conflict($"{lun.Path} would stay open to lvm2: its name {judged.AcceptedName} is accepted by '{judged.AcceptedBy}' in {Filter} of lvm.conf, and one accepted name is enough. Take that pattern out or make it narrower; without any that matches, lvm2 accepts a device anyway.");
+                throw Refusal.Conflict($"{lun.Path} would remain visible to lvm2: its name {judged.AcceptedName} is accepted by "
+                    + $"'{judged.AcceptedBy}' in {Filter} of lvm.conf, and one accepted name is enough. Remove or narrow that pattern; "
+                    + "lvm2 accepts a device that matches no pattern anyway.");
             }
         }
         var next = block.With(ours, others);
         return next.Text == block.Text
-            ? new HostPlan.Nothing("lvmlocal.conf says so already")
+            ? new HostPlan.Nothing("lvmlocal.conf is already up to date")
             : new HostPlan.Change(Encoding.Latin1.GetBytes(next.Text), block.Lines, next.Lines, [Initramfs]);
     }
 
@@ -57,16 +62,18 @@ static partial class HostSetup
     {
         var block = LocalBlock.Find(files.Local);
         return block.Lines.Count == 0
-            ? new HostPlan.Nothing("lvmlocal.conf has no lines of 'spm host setup'")
+            ? new HostPlan.Nothing("lvmlocal.conf has no lines from 'spm host setup'")
             : new HostPlan.Change(block.Rest.Length == 0 ? null : Encoding.Latin1.GetBytes(block.Rest), block.Lines, [], []);
     }
 
     static IEnumerable<string> Wanted(HostLun lun) => lun.Stable.Where(DeviceFilter.CanBeNamed).Select(DeviceFilter.Rejecting) is var patterns && patterns.Any()
         ? patterns
-        : throw Refusal.Conflict($"{lun.Path} has no name that stays the same: after the next start it may be another disk, perhaps one that this host starts from. Give it as /dev/mapper/… or /dev/disk/by-id/….");
+        : throw Refusal.Conflict($"{lun.Path} has no persistent name: after a reboot it may be a different disk, "
+            + "possibly one that this host boots from. Specify it as /dev/mapper/… or /dev/disk/by-id/….");
 
     static LvmSettings Read(string name, byte[] text) =>
-        LvmSettings.TryParse(text, out var settings) is { } problem ? throw Refusal.Conflict($"{name} cannot be read ({problem}); nothing is changed. lvmconfig --validate shows what lvm2 says.") : settings;
+        LvmSettings.TryParse(text, out var settings) is { } problem ? throw Refusal.Conflict(
+            $"{name} cannot be read ({problem}); nothing was changed. lvmconfig --validate shows what lvm2 reports.") : settings;
 
     static void RefuseListed(string devices, IReadOnlyList<HostLun> luns)
     {
@@ -75,7 +82,8 @@ static partial class HostSetup
         {
             if (lun.PvUuid is { } uuid && words.Contains($"PVID={uuid}") || lun.Names.Any(name => words.Contains($"IDNAME={name}") || words.Contains($"DEVNAME={name}")))
             {
-                throw Refusal.Conflict($"{lun.Path} is in lvm2's devices file, so lvm2 opens it whatever a filter says. Take it out: lvmdevices --deldev {lun.Path}");
+                throw Refusal.Conflict($"{lun.Path} is in lvm2's devices file, so lvm2 opens it regardless of any filter. Remove it: "
+                    + $"lvmdevices --deldev {lun.Path}");
             }
         }
     }
@@ -87,7 +95,8 @@ static partial class HostSetup
         var said = (local.Find(Name) ?? conf.Find(Name))?.FirstOrDefault()
             ?? (BuiltIn().Match(Encoding.Latin1.GetString(text)) is { Success: true } shown ? shown.Groups[1].Value : null);
         return said is null
-            ? throw Refusal.Conflict($"this host has a devices file, and lvm.conf does not say whether lvm2 goes by it. Write {Name} = 1 or 0 into lvm.conf ('lvmconfig --typeconfig full {Name}' shows what it is now), then try again.")
+            ? throw Refusal.Conflict("this host has a devices file, but lvm.conf does not specify whether lvm2 uses it. "
+                + $"Set {Name} = 1 or 0 in lvm.conf ('lvmconfig --typeconfig full {Name}' shows the current value), then try again.")
             : said != "0";
     }
 

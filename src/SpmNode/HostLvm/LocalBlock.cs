@@ -33,7 +33,8 @@ sealed record LocalBlock(string Before, IReadOnlyList<string> Lines, string Afte
         var after = end < 0 ? -1 : text.IndexOf('\n', end) + 1;
         if (begin < 0 || end < begin || after == 0 || (begin > 0 && text[begin - 1] != '\n'))
         {
-            throw Refusal.Conflict($"lvmlocal.conf: the lines between '{Begin}' and '{End}' were changed by hand. Take both marks and what is between them away, then try again.");
+            throw Refusal.Conflict($"lvmlocal.conf: the lines between '{Begin}' and '{End}' were edited manually. "
+                + "Remove both markers and the lines between them, then try again.");
         }
         var lines = text[begin..(after - 1)].Split('\n');
         return new LocalBlock(text[..begin], lines, text[after..], lines[0].EndsWith(NoNewLine, StringComparison.Ordinal));

@@ -45,7 +45,8 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
             {
                 lost = true;
                 Terminate();
-                say($"the lease '{lease.Name}' could not be renewed and has {margin.TotalSeconds:0.0} s left; the command is asked to end, and killed at {HoldPlan.KillAt(lease.IoTimeout).TotalSeconds:0.0} s");
+                say($"the lease '{lease.Name}' could not be renewed and has {margin.TotalSeconds:0.0} s left; "
+                    + $"the command is signalled to exit, and killed at {HoldPlan.KillAt(lease.IoTimeout).TotalSeconds:0.0} s");
             }
             if (stop.IsCancellationRequested && !asked)
             {

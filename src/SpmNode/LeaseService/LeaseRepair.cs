@@ -30,7 +30,9 @@ sealed class LeaseRepair(ILeaseGround ground, ILeaseArea area, long offset, stri
         switch (view.LeaderError)
         {
             case RecordError.None when !view.Leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace)) || !view.Leader.Resource.Means(LeaseName.Of(name)):
-                throw Refusal.Conflict($"at {offset} lies the lease '{view.Leader.Resource}' of lockspace '{view.Leader.Lockspace}', not '{name}': nothing is damaged; that lease has another owner. See 'spm lease rebuild-index'.");
+                throw Refusal.Conflict($"offset {offset} contains the lease '{view.Leader.Resource}' of lockspace "
+                    + $"'{view.Leader.Lockspace}', not '{name}': nothing is damaged; that lease has another owner. "
+                    + "See 'spm lease rebuild-index'.");
             case RecordError.None:
                 break;
             case RecordError.WrongChecksum or RecordError.WrongMagic:
@@ -40,7 +42,7 @@ sealed class LeaseRepair(ILeaseGround ground, ILeaseArea area, long offset, stri
                 faults.Add(Of("leader", view.LeaderError, 0, hosts, ResourceFormat.FreeLeader(geometry, ground.Lockspace, name, version)));
                 break;
             default:
-                throw Refusal.Damaged($"the leader of '{name}' is not damaged in a way that can be repaired: {view.LeaderError.Explain()}.");
+                throw Refusal.Damaged($"the leader of '{name}' has no repairable damage: {view.LeaderError.Explain()}.");
         }
         return faults;
 
@@ -75,15 +77,17 @@ sealed class LeaseRepair(ILeaseGround ground, ILeaseArea area, long offset, stri
         var held = await HoldersAsync([.. faults.SelectMany(fault => fault.Hosts).Where(host => host != self).Distinct()]);
         if (held.Count > 0 && !wait)
         {
-            throw Refusal.Conflict($"{held[0].Name} holds its host id, so what is damaged may be its own. --wait repairs once it is proven dead, or stop that host.");
+            throw Refusal.Conflict($"{held[0].Name} holds its host id, so the damaged record may belong to it. "
+                + "Use --wait to repair once it is proven dead, or stop that host.");
         }
         if (held.FirstOrDefault(holder => !Volumes.SpmVolume.SpmLayout.IsHost(holder.HostId)) is { } beyond)
         {
-            throw Refusal.Conflict($"{beyond.Name} is beyond the host ids of this pool and cannot be watched. Stop that host.");
+            throw Refusal.Conflict($"{beyond.Name} is outside the host id range of this pool and cannot be monitored. Stop that host.");
         }
         if (await new HostWatch(ground, bootClock).FindLivingAsync(held, stop) is { } living)
         {
-            throw Refusal.Conflict($"{living.Name} lives or cannot be judged, so nothing of its is rewritten. Stop that host first.");
+            throw Refusal.Conflict(
+                $"{living.Name} is alive or its state is unknown, so its records are not rewritten. Stop that host first.");
         }
         foreach (var fault in faults)
         {
@@ -91,11 +95,11 @@ sealed class LeaseRepair(ILeaseGround ground, ILeaseArea area, long offset, stri
             await area.ReadAsync(offset + fault.OffsetBytes, now);
             if (!now.AsSpan().SequenceEqual(fault.Before))
             {
-                throw Refusal.Conflict($"the {fault.Where} of '{name}' changed meanwhile: another program is writing it. Try again.");
+                throw Refusal.Conflict($"the {fault.Where} of '{name}' changed in the meantime: another program is writing it. Try again.");
             }
             if (!mayWrite())
             {
-                throw Refusal.Unavailable("this verb lost its host id before everything was repaired. Run it again: it is harmless.");
+                throw Refusal.Unavailable("this command lost its host id before the repair was complete. It is safe to run it again.");
             }
             await area.WriteAsync(offset + fault.OffsetBytes, fault.After);
         }

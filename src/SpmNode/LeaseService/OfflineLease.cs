@@ -78,7 +78,7 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
         ReleaseOutcome.LostHostId why => why.Text,
         ReleaseOutcome.LeaderChanged why => why.Text,
         ReleaseOutcome.IoFailed why => why.Text,
-        ReleaseOutcome.NotHeld => $"the lease '{Name}' was not held any more",
+        ReleaseOutcome.NotHeld => $"the lease '{Name}' was no longer held",
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
@@ -161,24 +161,27 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     string Holder(AcquireOutcome outcome) => outcome switch
     {
         AcquireOutcome.OwnedByLiveHost live => $"the lease '{Name}' is held by {Host(live.OwnerId, live.Generation, live.Name)}",
-        AcquireOutcome.OwnerMayLive maybe => $"the lease '{Name}' is held by {Host(maybe.OwnerId, maybe.Generation, maybe.Name)}, which was not seen to renew yet",
+        AcquireOutcome.OwnerMayLive maybe =>
+            $"the lease '{Name}' is held by {Host(maybe.OwnerId, maybe.Generation, maybe.Name)}, which has not been seen renewing yet",
         AcquireOutcome.SharedByLiveHosts shared => $"the lease '{Name}' is shared by host ids {string.Join(", ", shared.HostIds)}",
-        _ => $"others want the lease '{Name}', too",
+        _ => $"other hosts are also competing for the lease '{Name}'",
     };
 
     Refusal NotAcquired(AcquireOutcome outcome, TimeSpan wait, bool waitForTheLiving) => outcome switch
     {
         AcquireOutcome.OwnerMayLive maybe when wait <= TimeSpan.Zero => Refusal.Conflict(
-            $"{Holder(outcome)}. If that host is dead, --wait takes over once it is proven, in {maybe.Remaining.TotalSeconds:0} s at most."),
-        AcquireOutcome.OwnedByLiveHost or AcquireOutcome.SharedByLiveHosts when !waitForTheLiving => Refusal.Conflict($"{Holder(outcome)}, which lives: nothing is taken away. Stop it there."),
+            $"{Holder(outcome)}. If that host is dead, --wait takes over once that is proven, "
+            + $"in at most {maybe.Remaining.TotalSeconds:0} s."),
+        AcquireOutcome.OwnedByLiveHost or AcquireOutcome.SharedByLiveHosts when !waitForTheLiving => Refusal.Conflict(
+            $"{Holder(outcome)}, which is alive: the lease is never taken by force. Stop it there."),
         _ when IsHeld(outcome) => Refusal.Conflict(wait > TimeSpan.Zero
-            ? $"{Holder(outcome)}, also after {wait.TotalSeconds:0} s."
-            : $"{Holder(outcome)}. --wait waits until it lets go."),
-        AcquireOutcome.Refused refused => Refusal.Damaged($"the lease '{Name}' cannot be taken: {refused.Text}"),
+            ? $"{Holder(outcome)}, even after {wait.TotalSeconds:0} s."
+            : $"{Holder(outcome)}. Use --wait to wait until it is released."),
+        AcquireOutcome.Refused refused => Refusal.Damaged($"the lease '{Name}' cannot be acquired: {refused.Text}"),
         AcquireOutcome.Unknown unknown => Refusal.Unavailable(unknown.Text),
         AcquireOutcome.IoFailed failed => Refusal.Unavailable(failed.Text),
         AcquireOutcome.LostHostId lost => Refusal.Unavailable(lost.Text),
-        _ => Refusal.Unavailable($"the lease '{Name}' was not taken: {outcome}. Try again."),
+        _ => Refusal.Unavailable($"the lease '{Name}' was not acquired: {outcome}. Try again."),
     };
 
     string Host(int id, ulong generation, string? name) =>

@@ -13,8 +13,10 @@ sealed class GuestSearch(LiveHost host)
     public async Task<LiveGuest> NamedAsync(string name)
     {
         var (asked, watch) = host.Guests.Watches().FirstOrDefault(one => one.Asked.Name == name);
-        return asked is null ? throw Refusal.NotFound($"no guest '{name}' is watched on host '{host.Membership.Identity.Name}'. Name its host with --on; 'spm guest list' shows the guests.")
-            : await ReachAsync(asked, watch) ?? throw new Refusal(RefusalCode.Unavailable, $"guest '{name}' does not run: nothing answers QMP at {asked.Qmp}.") { Reason = GuestWork.NoGuest };
+        return asked is null ? throw Refusal.NotFound($"guest '{name}' is not watched on host '{host.Membership.Identity.Name}'. "
+            + "Specify its host with --on; 'spm guest list' shows the guests.")
+            : await ReachAsync(asked, watch) ?? throw new Refusal(RefusalCode.Unavailable,
+                $"guest '{name}' is not running: no QMP response at {asked.Qmp}.") { Reason = GuestWork.NoGuest };
     }
 
     /// <returns>Null when no watched guest has one of them open.</returns>
@@ -48,7 +50,8 @@ sealed class GuestSearch(LiveHost host)
         var (asked, watch) = host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == task.Note.Qmp);
         if (asked is null)
         {
-            return await ListensAsync(task.Note.Qmp) ? throw Refusal.Conflict($"guest '{task.Note.Guest}' is not watched any more: 'spm guest watch --qmp {task.Note.Qmp}'.") : null;
+            return await ListensAsync(task.Note.Qmp) ? throw Refusal.Conflict(
+                $"guest '{task.Note.Guest}' is no longer watched: 'spm guest watch --qmp {task.Note.Qmp}'.") : null;
         }
         return await ReachAsync(asked, watch) is { } guest && (await guest.HasBegunAsync(task) || await HasAsync(guest, involved)) ? guest : null;
     }
@@ -81,7 +84,8 @@ sealed class GuestSearch(LiveHost host)
                 // It may have ended this moment.
             }
         }
-        throw Refusal.Unavailable($"guest '{asked.Name}' does not answer QMP at {asked.Qmp}. QEMU hangs, or another program is connected to that socket.");
+        throw Refusal.Unavailable(
+            $"guest '{asked.Name}' does not respond to QMP at {asked.Qmp}. QEMU is hung, or another program is connected to that socket.");
     }
 
     async Task<bool> ListensAsync(string qmp)

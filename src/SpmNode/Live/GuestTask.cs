@@ -15,7 +15,8 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
 
     public string Noun => Note.Kind == "migrate" ? "migration" : Note.Kind;
 
-    public ulong Operation { get; } = LiveMark.TryParseTask(note.Task, out _, out var operation) ? operation : throw new ArgumentException("not a task's id", nameof(note));
+    public ulong Operation { get; } = LiveMark.TryParseTask(note.Task, out _, out var operation) ? operation : throw new ArgumentException(
+        "not a task id", nameof(note));
 
     /// <summary>How everything is called that it adds to QEMU. A node of just this name shows that a QEMU is the one with which it began.</summary>
     public string Name => $"spm-{Operation:x16}";

@@ -51,7 +51,8 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
         RefuseUnready();
         if (asked is GuestWork.Move { To: var to } && !(Uri.TryCreate(to, UriKind.Absolute, out var address) && (address.Scheme == LocalSocket.Scheme || isHere(to))))
         {
-            throw Refusal.Invalid($"the disk of a running guest moves to a pool that has a node on the guest's host, '{host.Membership.Identity.Name}'. {to} is not on that host.");
+            throw Refusal.Invalid("the disk of a running guest can only move to a pool that has a node on the guest's host, "
+                + $"'{host.Membership.Identity.Name}'. {to} is not on that host.");
         }
         var id = LiveMark.TaskOf(host.Id, BitConverter.ToUInt64(SHA256.HashData((asked.Id ?? Guid.NewGuid()).ToByteArray())));
         try
@@ -87,7 +88,8 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
 
     public TaskReply Finish(string task)
     {
-        (Find(task) is { Note.Kind: "backup" } backup ? backup : throw Refusal.Invalid($"task {task} is no backup: it ends by itself.")).Finish();
+        (Find(task) is { Note.Kind: "backup" } backup ? backup : throw Refusal.Invalid(
+            $"task {task} is not a backup: it completes automatically.")).Finish();
         return Find(task).Reply();
     }
 
@@ -137,7 +139,7 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
             }
             tasks[note.Task] = task;
         }
-        host.Log.Say($"task {note.Task} ({note.Kind}) was interrupted and goes on");
+        host.Log.Say($"task {note.Task} ({note.Kind}) was interrupted and is resuming");
         _ = EndAsync(task, () => new TaskRun(host, task).SettleAsync());
     }
 
@@ -236,6 +238,7 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
     GuestTask Find(string id)
     {
         RefuseUnready();
-        return All.Find(task => task.Id == id) ?? throw Refusal.NotFound($"host '{host.Membership.Identity.Name}' has no task {id}. A node that starts again knows only the tasks that had not ended.");
+        return All.Find(task => task.Id == id) ?? throw Refusal.NotFound(
+            $"host '{host.Membership.Identity.Name}' has no task {id}. After a restart, a node knows only its unfinished tasks.");
     }
 }

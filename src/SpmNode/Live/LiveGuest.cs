@@ -27,7 +27,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
 
     public GuestOrders Orders => orders;
 
-    public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Refusal.Conflict($"guest '{Name}' runs a block job that streams a disk. Wait for its end.");
+    public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Refusal.Conflict(
+        $"guest '{Name}' is running a block stream job. Wait for it to complete.");
 
     /// <summary>Whoever made QEMU's nodes has to change them: libvirt loses its way where others do.</summary>
     public async Task<IGuestControl> ControlAsync() => (await NodesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
@@ -52,7 +53,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             ? named.Select(volume => ChainWith(graph, volume.Uuid) ?? throw Refusal.Conflict($"guest '{Name}' does not have volume {volume.Name} open through this node."))
             : graph.Chains.Where(chain => !chain.Images[0].ReadOnly && chain.Images.Any(image => VolumeOf(image) is not null)).DistinctBy(chain => chain.Images[0].Node);
         return chains.Select(chain => Compare(chain, all)).ToList() is { Count: > 0 } disks ? disks
-            : throw Refusal.Conflict($"guest '{Name}' writes no disk that this node serves. Watch it at the node that activated its disks, and ask there.");
+            : throw Refusal.Conflict($"guest '{Name}' does not write to any disk that this node serves. "
+                + "Watch it from the node that activated its disks, and send the request there.");
     }
 
     /// <summary>Closes in QEMU what no device uses any more.</summary>
@@ -89,7 +91,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         var volumes = SnapshotList.ChainOf(FileTable.Find($"{first}", all), all);
         var known = volumes.Select(volume => $"{volume.Uuid} ({(volume.Slot?.Format == VolumeFormat.Raw ? "raw" : "qcow2")})").ToList();
         return open.SequenceEqual(known) ? new LiveDisk(volumes, chain) : throw Refusal.Conflict(
-            $"the chain of guest '{Name}' differs from the pool's. QEMU has {string.Join(" on ", open)}; the pool has {string.Join(" on ", known)}. "
-            + "Undo what another program changed in QEMU, or start the guest with what 'spm volume activate' prints.");
+            $"the chain of guest '{Name}' differs from the pool's. QEMU has {string.Join(" on ", open)}; "
+            + $"the pool has {string.Join(" on ", known)}. Undo what another program changed in QEMU, "
+            + "or start the guest with the output of 'spm volume activate'.");
     }
 }

@@ -49,7 +49,7 @@ sealed record LiveHost(
             }
             catch (Refusal unsure) when (step is not LiveStep.End && !task.IsCancelled && (unsure.Silence is not null || unsure.Code is RefusalCode.NotLeader or RefusalCode.OutcomeUnknown))
             {
-                task.Waits("no SPM answers.");
+                task.Waits("no SPM is responding.");
             }
         }
     }
@@ -83,7 +83,8 @@ sealed record LiveHost(
                 await PauseAsync(AskAgainAfter);
                 if (looks == 10)
                 {
-                    throw Refusal.Conflict($"host '{host.Name}' runs a version that knows no work on running guests. Upgrade it, or stop its node; nothing was changed.");
+                    throw Refusal.Conflict($"host '{host.Name}' runs a version that does not support operations on running guests. "
+                        + "Upgrade it, or stop its node; nothing was changed.");
                 }
             }
         }
@@ -94,7 +95,7 @@ sealed record LiveHost(
     public string? WhyNoSwitch(IEnumerable<Guid> disks) =>
         !Membership.IsValid ? "this node does not hold its host id."
         : Leader() is LeaderRoute.Nobody nobody ? nobody.Why
-        : disks.Any(disk => Find(disk) is { HeldWrites: > 0 }) ? "writes of the guest wait for space."
+        : disks.Any(disk => Find(disk) is { HeldWrites: > 0 }) ? "guest writes are waiting for space."
         : null;
 
     /// <exception cref="Refusal">It does not come within a usual extend's time.</exception>

@@ -21,7 +21,8 @@ static class LocalResize
             }
             catch (Exception failed) when (failed is QmpCommandException or QmpSessionException)
             {
-                throw Refusal.Unavailable($"the volume is resized, but guest '{asked.Name}' does not know it: {failed.Message}. Repeat the command with the same size.");
+                throw Refusal.Unavailable($"the volume was resized, but guest '{asked.Name}' was not notified: {failed.Message}. "
+                    + "Repeat the command with the same size.");
             }
         }
     }

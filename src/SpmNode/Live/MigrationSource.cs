@@ -24,11 +24,13 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         refuseBusy(guest.Name);
         if (!(await guest.DisksAsync([], await host.Volumes.ReadAsync())).Select(disk => disk.Top.Uuid).ToHashSet().SetEquals(asked.Disks))
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' has other disks than the QEMU that waits for it. Run 'spm guest migrate-prepare' again, for all of them.");
+            throw Refusal.Conflict($"guest '{guest.Name}' and the QEMU that is waiting for it have different disks. "
+                + "Run 'spm guest migrate-prepare' again, for all of them.");
         }
         if (!(await guest.ControlAsync()).WaitsForVerdict || asked.Disks.Any(disk => host.Find(disk) is { Exclusive: true }))
         {
-            throw Refusal.Unsupported($"guest '{guest.Name}' belongs to libvirt, which has to migrate it itself, or it has a disk that is active with --exclusive.");
+            throw Refusal.Unsupported($"guest '{guest.Name}' is managed by libvirt, which must migrate it itself, "
+                + "or it has a disk that is active with --exclusive.");
         }
         await guest.Orders.RunAsync("migrate", new { Uri = asked.Via });
     }
@@ -52,7 +54,8 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         var guest = await search.WithAsync(disks);
         if (guest is not null && await StatusAsync(guest) is not "postmigrate" and var status)
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' is {status} on host '{host.Membership.Identity.Name}', so its disks stay there. If it was continued there, end the other QEMU.");
+            throw Refusal.Conflict($"guest '{guest.Name}' is {status} on host '{host.Membership.Identity.Name}', so its disks stay there. "
+                + "If it was resumed there, stop the other QEMU.");
         }
         if (guest is null && disks.Count > 0 && !asked.HasArrived)
         {
@@ -74,8 +77,8 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         }
     }
 
-    Refusal Unwatched => Refusal.Conflict($"host '{host.Membership.Identity.Name}' watches no guest that has these disks. "
-        + "If the guest runs, run 'spm guest watch' there. If it has exited, stop the new QEMU and deactivate the disks on both hosts.");
+    Refusal Unwatched => Refusal.Conflict($"host '{host.Membership.Identity.Name}' watches no guest that has these disks. If the guest is "
+        + "running, run 'spm guest watch' there. If it has exited, stop the new QEMU and deactivate the disks on both hosts.");
 
     /// <summary>The other QEMU knows of the end a moment earlier.</summary>
     async Task<string> StatusAsync(LiveGuest guest)

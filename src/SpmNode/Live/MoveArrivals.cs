@@ -23,7 +23,7 @@ sealed class MoveArrivals(LiveHost host)
     {
         if (!LiveMark.TryParseTask(asked.Task, out var id, out _) || id != host.Id)
         {
-            throw Refusal.Invalid("'task' is not an id for this host.");
+            throw Refusal.Invalid("'task' is not a task id of this host.");
         }
         await host.AwaitCalmAsync([]);
         await host.RefuseOlderHostsAsync();
@@ -34,7 +34,7 @@ sealed class MoveArrivals(LiveHost host)
     }
 
     public Task KeepAsync(string id) => AloneAsync(() => open.TryGetValue(id, out var task) && !task.IsCancelled && host.Find(task.Note.Disks[0]) is not null
-        ? host.DecideAsync(task, true) : throw Refusal.Conflict("the target of the move is not active any more."));
+        ? host.DecideAsync(task, true) : throw Refusal.Conflict("the target of the move is no longer active."));
 
     public async Task ConcludeAsync(string id, bool hasMoved)
     {

@@ -15,7 +15,7 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
     {
         if (agent is null)
         {
-            throw Refusal.Conflict("no guest agent is known; name its socket with 'spm guest watch --agent'");
+            throw Refusal.Conflict("no guest agent is configured; specify its socket with 'spm guest watch --agent'");
         }
         var isSent = false;
         try

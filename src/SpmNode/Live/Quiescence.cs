@@ -8,7 +8,7 @@ static class Quiescence
     const int MostThaws = 30;
 
     public static string Checked(string? wish) => (wish ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
-        : throw Refusal.Invalid("quiesce is 'off', 'try' or 'must'.");
+        : throw Refusal.Invalid("quiesce must be 'off', 'try' or 'must'.");
 
     /// <param name="last">Done while the guest is frozen, just before the moment.</param>
     public static async Task RunAsync(LiveHost host, GuestTask task, IGuestControl control, string wish, Func<Task> moment, Func<Task>? last = null)
@@ -37,7 +37,7 @@ static class Quiescence
             attempts += await guest.Orders.RunStatusAsync() == "running" ? 1 : 0;
             if (attempts == MostThaws || task.IsCancelled)
             {
-                task.Told = task.Told with { Remark = $"{task.Told.Waits} Send its agent guest-fsfreeze-thaw." };
+                task.Told = task.Told with { Remark = $"{task.Told.Waits} Send guest-fsfreeze-thaw to its agent." };
                 host.Log.Warn(task.Told.Remark);
                 return;
             }

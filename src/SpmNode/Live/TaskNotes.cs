@@ -59,11 +59,11 @@ sealed class TaskNotes(string directory, ILogger log)
         try
         {
             return JsonSerializer.Deserialize<TaskNote>(File.ReadAllText(path), WireJson.Options) is { Kind: not null, Qmp: not null, Disks.Count: > 0 } note
-                && LiveMark.TryParseTask(note.Task, out _, out _) ? note : throw new JsonException("it names no task");
+                && LiveMark.TryParseTask(note.Task, out _, out _) ? note : throw new JsonException("it contains no task id");
         }
         catch (JsonException damaged)
         {
-            log.Warn($"{path} is damaged and removed; the marks on the volumes say what is left to do: {damaged.Message}");
+            log.Warn($"{path} is damaged and was removed; the marks on the volumes record the remaining work: {damaged.Message}");
             File.Delete(path);
             return null;
         }

@@ -39,7 +39,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
             {
                 if (later.Message != said)
                 {
-                    host.Log.Warn($"interrupted work on guests is not taken up yet: {said = later.Message}");
+                    host.Log.Warn($"interrupted guest operations cannot be resumed yet: {said = later.Message}");
                 }
             }
         }
@@ -167,7 +167,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
                 try
                 {
                     var begun = await tasks.BeginAsync(new GuestWork.Merge { Disks = [$"{lower.Tags.PartOf}"] });
-                    host.Log.Say($"the merge into volume {lower.Name} was interrupted and goes on as task {begun.Task}");
+                    host.Log.Say($"the merge into volume {lower.Name} was interrupted and resumes as task {begun.Task}");
                 }
                 catch (Refusal busy) when (busy.Reason == LiveMarks.Busy)
                 {
@@ -176,7 +176,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
                 }
                 catch (Refusal refused) when (refused.Code != RefusalCode.Unavailable)
                 {
-                    host.Log.Warn($"the interrupted merge into volume {lower.Name} does not go on now: {refused.Message}");
+                    host.Log.Warn($"the interrupted merge into volume {lower.Name} cannot be resumed now: {refused.Message}");
                 }
             }
         }

@@ -57,7 +57,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
                 if (pause > 2 * FirstPause && RefusalOf(later).Message is var why && why != task.Told.Waits)
                 {
                     task.Waits(why);
-                    host.Log.Warn($"task {task.Id} ({task.Note.Kind}) waits: {why}");
+                    host.Log.Warn($"task {task.Id} ({task.Note.Kind}) is waiting: {why}");
                 }
             }
             await host.PauseAsync(pause);
@@ -67,7 +67,8 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             task.Told = task.Told with { Remark = outcome };
         }
         return task.Note.IsDone ? await flow.ResultAsync()
-            : throw task.Failure ?? Refusal.Unavailable($"the {task.Noun} was interrupted, because the guest or its node ended, and is taken back.");
+            : throw task.Failure ?? Refusal.Unavailable(
+                $"the {task.Noun} was interrupted because the guest or its node stopped, and is rolled back.");
     }
 
     /// <summary>What became of work whose QEMU is gone: the error itself says only that the connection closed.</summary>
@@ -75,7 +76,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
     {
         "snapshot" => "The guest has exited. No snapshot was created, and the disk is intact.",
         "backup" => "The guest has exited. No backup was created, and the disk is intact.",
-        "move" => "The guest has exited. The disk was not moved: it is intact in its former pool.",
+        "move" => "The guest has exited. The disk was not moved: it is intact in the source pool.",
         "resize" => "The guest has exited. The disk keeps its size.",
         _ => null,
     };
@@ -129,7 +130,8 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         {
             if (await host.Volumes.IsOpenAsync(volume.Uuid))
             {
-                throw Refusal.Conflict($"a program that this node does not watch has volume {volume.Name} open. End it, or watch it with 'spm guest watch'.");
+                throw Refusal.Conflict(
+                    $"a program that this node does not watch has volume {volume.Name} open. Stop it, or watch it with 'spm guest watch'.");
             }
         }
         foreach (var volume in active.Where(volume => host.Find(volume.Uuid) is not null))

@@ -53,7 +53,8 @@ sealed class VirshControl(Guid domain) : IGuestControl
 
     public async Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond)
     {
-        var target = depth == 0 ? await NoteJobAsync(task, "pull", disk) : throw Refusal.Unsupported("libvirt pulls only into the volume that the guest writes. Leave --pull out.");
+        var target = depth == 0 ? await NoteJobAsync(task, "pull", disk) : throw Refusal.Unsupported(
+            "libvirt can only pull into the volume that the guest writes to. Omit --pull.");
         await RunAsync("blockpull", [target, .. disk.Volumes.Count > 2 ? ["--base", Layer(target, disk, 2)] : Array.Empty<string>(), .. Speed(bytesPerSecond)]);
     }
 
@@ -76,7 +77,8 @@ sealed class VirshControl(Guid domain) : IGuestControl
         if (!sorted.SequenceEqual(disks))
         {
             throw Refusal.Conflict(
-                $"libvirt has this guest's disks out of order ({string.Join(", ", disks.Select(TargetOf))}), and would put a snapshot on the wrong one. It sorts them when the guest is started again.");
+                $"libvirt has this guest's disks out of order ({string.Join(", ", disks.Select(TargetOf))}), "
+                + "and would put a snapshot on the wrong one. It sorts them when the guest is restarted.");
         }
     }
 
@@ -90,7 +92,8 @@ sealed class VirshControl(Guid domain) : IGuestControl
 
     static string TargetOf(XElement devices, LiveDisk disk) =>
         devices.Elements("disk").Where(one => IndexOf(disk.Image) is { } index && (string?)one.Element("source")?.Attribute("index") == index).Select(TargetOf).FirstOrDefault()
-        ?? throw Refusal.Conflict($"libvirt does not know volume {disk.Top.Name} as a disk of this guest. Give it to the guest as 'spm volume activate --print libvirt' prints it.");
+        ?? throw Refusal.Conflict($"libvirt does not know volume {disk.Top.Name} as a disk of this guest. "
+            + "Attach it as printed by 'spm volume activate --print libvirt'.");
 
     /// <returns>What libvirt calls the disk.</returns>
     async Task<string> NoteJobAsync(GuestTask task, string kind, LiveDisk disk)

@@ -31,7 +31,7 @@ sealed class MeshLog : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSe
             if (!toldAt.TryGetValue(kind, out var at) || Environment.TickCount64 - at > Again.TotalMilliseconds)
             {
                 toldAt[kind] = Environment.TickCount64;
-                log.Warn($"messages between hosts: {line}");
+                log.Warn($"host messaging: {line}");
             }
         });
     }

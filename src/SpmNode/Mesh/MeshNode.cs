@@ -51,7 +51,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
                 now.Join(spm);
                 break;
             case MeshStep.BeginAnew(var why):
-                log.Say($"messages between hosts begin anew: {why}");
+                log.Say($"host messaging is restarting: {why}");
                 await EndAsync(now);
                 return Now >= nextBegin && Begin(self);
             case MeshStep.Stay when now.Place == MeshPlace.Inside && strayedSince is null && Now - began > LongestPause:
@@ -87,13 +87,13 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         catch (IOException taken) when (port != 0)
         {
             // The others read the port on the LUN, so any will do where no firewall stands between.
-            log.Warn($"messages between hosts cannot have port {port}: {taken.Message.TrimEnd('.')}. The kernel chooses another one.");
+            log.Warn($"host messaging cannot bind port {port}: {taken.Message.TrimEnd('.')}. The kernel chooses another one.");
             port = 0;
             return Begin(self);
         }
         if (port != system.Port)
         {
-            log.Say($"messages between hosts at {settings.Told} port {system.Port}");
+            log.Say($"host messaging at {settings.Told} port {system.Port}");
         }
         // Kept for the next life: a firewall may know it, and whoever asked this one may ask again.
         port = system.Port;

@@ -34,7 +34,7 @@ sealed class MeshSerializer(ExtendedActorSystem system) : SerializerWithStringMa
 
     public override object FromBinary(byte[] bytes, string manifest)
     {
-        var type = known.GetValueOrDefault(manifest) ?? throw new SerializationException("a message whose name is none of ours");
+        var type = known.GetValueOrDefault(manifest) ?? throw new SerializationException("a message of an unknown type");
         return JsonSerializer.Deserialize(bytes, type, WireJson.Options) ?? throw new SerializationException($"an empty message '{manifest}'");
     }
 }

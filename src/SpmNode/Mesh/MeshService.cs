@@ -40,7 +40,8 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
 
     /// <inheritdoc cref="IPeerMessages.RekeyAsync"/>
     public Task RekeyAsync() => directory.Self is null
-        ? throw Refusal.Unavailable("this node does not hold its host id now, so it cannot tell the others its new key. Try again when it does.") : rekeying.AskAsync();
+        ? throw Refusal.Unavailable("this node does not currently hold its host id, so it cannot publish its new key. "
+            + "Try again when it does.") : rekeying.AskAsync();
 
     /// <inheritdoc cref="IPeerMessages.TlsOf"/>
     public string? TlsOf(Life life) => (life == directory.Self ? directory.Tls : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
@@ -67,7 +68,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
                 Forget();
                 if (failure != failed.Message)
                 {
-                    log.Warn($"messages between hosts: {failure = failed.Message}");
+                    log.Warn($"host messaging: {failure = failed.Message}");
                 }
             }
             await Task.Delay(Pace, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -93,7 +94,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             isTold = false;
             if (key.NextHash.Length == 0 && mesh is not null)
             {
-                log.Say("this host shows a new key, and messages between hosts begin anew with it");
+                log.Say("this host has a new key; host messaging is restarting with it");
                 await mesh.EndAsync();
             }
         }
@@ -191,11 +192,11 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         {
             if (isReached)
             {
-                log.Say($"{directory.Call(host)} is reached over the network again");
+                log.Say($"{directory.Call(host)} is reachable over the network again");
             }
             else
             {
-                log.Warn($"{directory.Call(host)} is not reached over the network, although it runs: check the network between the two hosts");
+                log.Warn($"{directory.Call(host)} is running but unreachable over the network: check the network between the two hosts");
             }
         }
     }

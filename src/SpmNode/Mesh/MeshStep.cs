@@ -23,7 +23,7 @@ abstract record MeshStep
 
     public static MeshStep Next(MeshLook look) => look switch
     {
-        { Place: MeshPlace.TakenOff } => new BeginAnew("the others took this host off their list"),
+        { Place: MeshPlace.TakenOff } => new BeginAnew("the other hosts removed this host from their member list"),
         { Spm: null } => stay,
         { Place: MeshPlace.Inside, StrayedFor: { } strayed } when strayed >= StrayPatience => new BeginAnew("the SPM is in another mesh"),
         { Place: MeshPlace.Inside } => stay,

@@ -19,7 +19,7 @@ sealed class NoForeignTypes : Serializer
 
     public override bool IncludeManifest => true;
 
-    public override byte[] ToBinary(object obj) => throw new SerializationException($"{obj.GetType()} is no message between nodes");
+    public override byte[] ToBinary(object obj) => throw new SerializationException($"{obj.GetType()} is not a message between nodes");
 
     public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("a message that names its own type");
 }

@@ -55,11 +55,11 @@ sealed class NodeKey : IDisposable
         }
         catch (Exception bad) when (bad is ArgumentException or CryptographicException)
         {
-            throw Refusal.Damaged($"{file} is not a private key: {bad.Message} Remove it, and this node makes another one.");
+            throw Refusal.Damaged($"{file} is not a private key: {bad.Message} Remove it, and this node creates a new one.");
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw Refusal.Unavailable($"this node's key cannot be kept in {directory}: {failed.Message}");
+            throw Refusal.Unavailable($"this node's key cannot be stored in {directory}: {failed.Message}");
         }
     }
 

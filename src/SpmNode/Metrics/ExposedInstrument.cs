@@ -89,7 +89,8 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
 
     Metric OfHistogram(Histogram<double> histogram, string[] labels)
     {
-        var buckets = histogram.Advice?.HistogramBucketBoundaries ?? throw new ArgumentException($"{instrument.Name} does not say which buckets it wants.");
+        var buckets = histogram.Advice?.HistogramBucketBoundaries ?? throw new ArgumentException(
+            $"{instrument.Name} does not specify its buckets.");
         var counts = factory.CreateHistogram(instrument.Name, Help, labels, new HistogramConfiguration { Buckets = [.. buckets] });
         return new(labels, (values, value) => counts.WithLabels(values).Observe(value));
     }

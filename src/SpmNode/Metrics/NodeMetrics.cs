@@ -32,27 +32,30 @@ public sealed class NodeMetrics : IDisposable
     public NodeMetrics(Meter meter)
     {
         Meter = meter;
-        LeaseRenewal = Histogram("spm_lease_renewal_seconds", "s", IoSeconds, "Time one renewal of the host id took, from before its first I/O.");
-        LeaseRenewalFailures = meter.CreateCounter<long>("spm_lease_renewal_failures_total", null, "Renewals that did not succeed.");
+        LeaseRenewal = Histogram("spm_lease_renewal_seconds", "s", IoSeconds,
+            "Duration of one host id renewal, measured from before its first I/O.");
+        LeaseRenewalFailures = meter.CreateCounter<long>("spm_lease_renewal_failures_total", null, "Failed renewals.");
         Takeovers = meter.CreateCounter<long>("spm_takeovers_total", null, "Times this node became SPM.");
         Commits = meter.CreateCounter<long>("spm_commits_total", null, "Metadata commits acknowledged.");
         CommitsUnacknowledged = meter.CreateCounter<long>(
             "spm_commits_unacknowledged_total", null, "Metadata commits of unknown outcome: written, but not known to be durable before the deadline.");
-        CommitDuration = Histogram("spm_commit_seconds", "s", IoSeconds, "Time one metadata commit took, from its first write to its last flush.");
+        CommitDuration = Histogram("spm_commit_seconds", "s", IoSeconds,
+            "Duration of one metadata commit, from its first write to its last flush.");
         CommitStorage = Histogram("spm_commit_storage_seconds", "s", IoSeconds, "Time the LUN took to write and flush metadata and journal, for each commit.");
-        CommitRequests = Histogram("spm_commit_requests", null, Requests, "Requests that went into one commit.");
+        CommitRequests = Histogram("spm_commit_requests", null, Requests, "Requests per commit.");
         Extends = meter.CreateCounter<long>("spm_extends_total", null, "Extend requests answered, by outcome.");
         // Prometheus sees no increase in a series that begins with its first event. Who may not ask is refused before any of this.
         foreach (var outcome in Enum.GetNames<RefusalCode>().Where(code => code is not (nameof(RefusalCode.Denied) or nameof(RefusalCode.Unsupported))).Select(code => code.ToLowerInvariant()).Prepend("done"))
         {
             Extends.Add(0, new KeyValuePair<string, object?>("outcome", outcome));
         }
-        messages = meter.CreateCounter<long>("spm_messages_total", null, "Requests to other hosts, by the way they took.");
+        messages = meter.CreateCounter<long>("spm_messages_total", null, "Requests to other hosts, by transport.");
         foreach (var way in new[] { "akka", "http" })
         {
             Asked(way, 0);
         }
-        refused = meter.CreateCounter<long>("spm_peer_refused_total", null, "Programs that were not believed to be the host of this pool that they should be: by their key, or by what they answered.");
+        refused = meter.CreateCounter<long>("spm_peer_refused_total", null,
+            "Peers that failed verification as the expected host of this pool, by their key or by their response.");
         foreach (var why in new[] { "key", "answer" })
         {
             PeerRefused(why, 0);
@@ -61,29 +64,36 @@ public sealed class NodeMetrics : IDisposable
 
         StaleWrites = meter.CreateCounter<long>("spm_stale_writes_total", null, "Stale metadata writes of a former SPM that were found on disk and replaced from memory.");
 
-        Events = meter.CreateCounter<long>("spm_events_total", null, "Events of this host noted for the pool's history, by kind.");
+        Events = meter.CreateCounter<long>("spm_events_total", null, "Events of this host submitted to the pool's event log, by kind.");
         foreach (var kind in EventKind.All)
         {
             Events.Add(0, new KeyValuePair<string, object?>("kind", kind));
         }
-        EventsDropped = meter.CreateCounter<long>("spm_events_dropped_total", null, "Events that are not in the pool's history, or not known to be.");
+        EventsDropped = meter.CreateCounter<long>("spm_events_dropped_total", null,
+            "Events that are missing from the pool's event log, or not confirmed to be in it.");
 
         Gauge("spm_lease_margin_seconds", "s", "Time until this node loses its host id unless it renews it; negative afterwards.", now => now.LeaseMarginSeconds);
         Gauge("spm_epoch", null, "Version of the SPM lease last seen.", now => now.Epoch);
         Gauge("spm_free_bytes", "By", "Unallocated bytes of the pool.", now => now.FreeBytes);
-        Gauge("spm_size_bytes", "By", "Bytes of the pool that volumes can have.", now => now.SizeBytes);
-        Gauge("spm_reserve_bytes", "By", "Bytes of the pool kept for running guests.", now => now.ReserveBytes);
-        Gauge("spm_space_full_in_seconds", "s", "Time until the pool is full at the rate of the last minutes; absent while nothing is allocated.", now => now.SecondsToFull);
+        Gauge("spm_size_bytes", "By", "Bytes of the pool usable for volumes.", now => now.SizeBytes);
+        Gauge("spm_reserve_bytes", "By", "Bytes of the pool reserved for running guests.", now => now.ReserveBytes);
+        Gauge("spm_space_full_in_seconds", "s", "Time until the pool is full at the allocation rate of the last minutes; "
+            + "absent while nothing is being allocated.", now => now.SecondsToFull);
         Gauge("spm_space_level", null, "0 ample, 1 low, 2 soon full, 3 only the reserve is left, 4 full.", now => now.SpaceLevel);
         Gauge("spm_volumes", null, "Volumes in the pool.", now => now.Volumes);
         Gauge("spm_nbd_held_writes", null, "Guest writes waiting past the end of their volume.", now => now.HeldWrites);
-        Gauge("spm_guests_on_storage_error", null, "Watched guests that QEMU stopped because their storage failed, and that stand.", now => now.GuestsOnStorageError);
-        Gauge("spm_peers_reached", null, "Hosts that this host reaches over the network; absent without messages.", now => now.PeersReached);
-        Gauge("spm_peers_unreachable", null, "Hosts that live on the LUN and that this host does not reach over the network; absent without messages.", now => now.PeersUnreachable);
+        Gauge("spm_guests_on_storage_error", null,
+            "Watched guests that QEMU has paused on a storage error.", now => now.GuestsOnStorageError);
+        Gauge("spm_peers_reached", null,
+            "Hosts reachable from this host over the network; absent without host messaging.", now => now.PeersReached);
+        Gauge("spm_peers_unreachable", null, "Hosts that are alive on the LUN but unreachable from this host over the network; "
+            + "absent without host messaging.", now => now.PeersUnreachable);
         Gauge("spm_watchdog_unsafe", null, "1 without a watchdog: a write already queued may land after the deadline.", now => now.WatchdogUnsafe ? 1 : 0);
-        Gauge("spm_watchdog_armed", null, "1 while a watchdog resets this host unless it is fed: the SPM lease or a write under it is outstanding.", now => now.WatchdogArmed ? 1 : 0);
-        meter.CreateObservableGauge("spm_device_paths", ObservePaths, null, "Paths of this host to a multipath device of the domain, by state.");
-        meter.CreateObservableGauge("spm_role", ObserveRole, null, "1 for the role this node has, 0 for the others.");
+        Gauge("spm_watchdog_armed", null, "1 while the watchdog is armed and resets this host unless fed: "
+            + "the SPM lease or a write under it is outstanding.", now => now.WatchdogArmed ? 1 : 0);
+        meter.CreateObservableGauge("spm_device_paths", ObservePaths, null,
+            "Paths from this host to a multipath device of the domain, by state.");
+        meter.CreateObservableGauge("spm_role", ObserveRole, null, "1 for this node's current role, 0 for the others.");
     }
 
     public Meter Meter { get; }

@@ -55,7 +55,7 @@ sealed class FileHost(
         }
         catch (IOException failed)
         {
-            log.Warn($"it could not be read which volumes are active here: {failed.Message}");
+            log.Warn($"cannot determine which volumes are active on this host: {failed.Message}");
             return false;
         }
     }
@@ -110,7 +110,8 @@ sealed class FileHost(
     /// <summary>Of what only a host that has a volume active can do, nothing is left: the files grow by themselves.</summary>
     public Task<bool> IsActiveHereAsync(string reference) => Task.FromResult(false);
 
-    public Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes) => throw Refusal.Conflict($"volume {reference} grows by itself.");
+    public Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes) => throw Refusal.Conflict(
+        $"volume {reference} grows automatically.");
 
     static long MostBytes(ActiveFile there) => there.File.Info.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : there.File.Info.AllocatedBytes;
 }

@@ -153,15 +153,18 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
             throw Refusal.Conflict(unfit);
         }
         log.Tell(membership.Guard.Watchdog.IsUnsafe ? LogLevel.Warning : LogLevel.Information, membership.Guard.Watchdog.IsUnsafe
-            ? "watchdog: none (unsafe): one host acknowledges changes at any moment, but a write already queued when this host hangs may land late"
+            ? "watchdog: none (unsafe): only one host acknowledges changes at a time, "
+                + "but a write already queued when this host hangs may land late"
             : membership.Guard.Watchdog is ServerFence ? $"watchdog: {membership.Guard.Watchdog.Name}"
-            : $"watchdog: {membership.Guard.Watchdog.Name}, armed while this node is SPM; resets this machine within {membership.Ground.Timing.WatchdogTimeout.TotalSeconds:0} s of a deadline it cannot keep");
+            : $"watchdog: {membership.Guard.Watchdog.Name}, armed while this node is SPM; "
+                + $"resets this machine within {membership.Ground.Timing.WatchdogTimeout.TotalSeconds:0} s of a missed deadline");
         await membership.RefreshRecordsAsync();
         await volumes.RestoreAsync();
         guests.Restore();
         HasGuests = true;
         var first = true;
-        log.Say($"taking host id {membership.Identity.HostId}: {membership.Ground.Timing.JoinFree.TotalSeconds:0} s; up to {membership.Ground.Timing.JoinHeld.TotalSeconds:0} s when another node left it behind");
+        log.Say($"acquiring host id {membership.Identity.HostId}: {membership.Ground.Timing.JoinFree.TotalSeconds:0} s; "
+            + $"up to {membership.Ground.Timing.JoinHeld.TotalSeconds:0} s if another node did not release it");
         var moves = new MoveWatch(membership, volumes, clock, () => role?.Term is not null);
         while (!stop.IsCancellationRequested)
         {
@@ -199,7 +202,7 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
             catch (IOException failed)
             {
                 // Entries too many keep extents from being freed and hurt nobody; the guests served here must not pay for it.
-                log.Warn($"what an earlier life of this node left active is not cleared yet: {failed.Message}");
+                log.Warn($"volumes left active by a previous run of this node are not cleaned up yet: {failed.Message}");
             }
             catch (Refusal refusal)
             {
@@ -251,7 +254,9 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
             if (!told && clock.GetElapsedTime(started) > RejoinPause)
             {
                 told = true;
-                log.Warn($"another process on this machine uses host id {membership.Identity.HostId} of this pool: waiting until it has ended, {limit.TotalSeconds:0} s at most. If it is to run on, stop this node and give it another host id.");
+                log.Warn($"another process on this machine uses host id {membership.Identity.HostId} of this pool: "
+                    + $"waiting up to {limit.TotalSeconds:0} s for it to exit. If it should keep running, "
+                    + "stop this node and give it another host id.");
             }
             await PauseAsync(TimeSpan.FromMilliseconds(50), stop);
             if (stop.IsCancellationRequested)
@@ -280,7 +285,8 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
         serving.Cancel();
         if (lost.IsCompleted)
         {
-            log.Fail($"host id {membership.Identity.HostId} is lost: {(await lost).Text}. Active volumes go on; nothing new is activated until it is held again.");
+            log.Fail($"host id {membership.Identity.HostId} is lost: {(await lost).Text}. Active volumes keep working; "
+                + "nothing new is activated until it is reacquired.");
             return;
         }
         // Before the host id is given back: its map is another machine's then.
@@ -290,7 +296,7 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
         renewing.Cancel();
         await lost;
         await membership.LeaveAsync();
-        log.Say("host id given back");
+        log.Say("host id released");
     }
 
     async Task TendAsync(CancellationToken ended)

@@ -28,13 +28,14 @@ sealed class HostService(HostNode node) : IHostService
             // What was asked for is so: whoever asks twice is not told that it failed.
             return new HandOverReply(Membership.Identity.Name, Membership.Identity.HostId, Membership.Identity.Name, Membership.Identity.HostId, 0);
         }
-        var end = await role.HandOverAsync(to, request.Why ?? "asked to hand over");
+        var end = await role.HandOverAsync(to, request.Why ?? "handover requested");
         if (end is not HandOverEnd.Released released)
         {
             throw Refusal.Conflict($"'{Membership.Identity.Name}' stays SPM: {((HandOverEnd.Stayed)end).Why}.");
         }
         var next = await NextAsync(role, released.Epoch)
-            ?? throw Refusal.Unavailable($"'{Membership.Identity.Name}' gave the role back, and '{released.Name}' has not taken it within {TakingLimit.TotalSeconds:0} s. See 'spm host list'.");
+            ?? throw Refusal.Unavailable($"'{Membership.Identity.Name}' released the role, "
+                + $"but '{released.Name}' has not taken it within {TakingLimit.TotalSeconds:0} s. See 'spm host list'.");
         var name = Membership.RecordOf(next.OwnerId, next.Generation)?.Name ?? $"host id {next.OwnerId}";
         return new HandOverReply(
             Membership.Identity.Name, Membership.Identity.HostId, name, next.OwnerId, Math.Round(node.ElapsedSince(released.StoppedAt).TotalMilliseconds, 1));
@@ -49,7 +50,8 @@ sealed class HostService(HostNode node) : IHostService
         }
         return found is { Record: { Url.Length: > 0 } record, State: HostState.Live or HostState.Unknown }
             ? record.Url
-            : throw Refusal.Unavailable($"{found} does not answer for itself ({found.State.ToString().ToLowerInvariant()}): a wish is kept in its own record. Try again when it runs.");
+            : throw Refusal.Unavailable($"{found} does not respond ({found.State.ToString().ToLowerInvariant()}), "
+                + "and only a host itself can store preferences in its record. Try again when it is running.");
     }
 
     public async Task<HostWishesReply> WishAsync(HostWishesRequest request)
@@ -63,12 +65,12 @@ sealed class HostService(HostNode node) : IHostService
         var before = Membership.Wishes;
         await Membership.WishAsync(new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
         var wishes = Membership.Wishes;
-        node.Log.Say($"this host's wishes: preference {wishes.Preference}, maintenance {(wishes.Maintenance ? "on" : "off")}");
+        node.Log.Say($"this host's settings: preference {wishes.Preference}, maintenance {(wishes.Maintenance ? "on" : "off")}");
         return new HostWishesReply(
             Membership.Identity.HostId, Membership.Identity.Name, wishes.Preference, wishes.Maintenance,
-            handedOver ?? (wishes.Maintenance ? "does not become SPM"
-                : wishes.Preference > 0 ? "asks the SPM for the role when that one is less preferred"
-                : "may become SPM, as any other host"));
+            handedOver ?? (wishes.Maintenance ? "will not become SPM"
+                : wishes.Preference > 0 ? "requests the role from an SPM with a lower preference"
+                : "may become SPM, like any other host"));
     }
 
     public async Task<RekeyReply> RekeyAsync()
@@ -94,11 +96,11 @@ sealed class HostService(HostNode node) : IHostService
         }
         try
         {
-            return $"'{(await HandOverAsync(new HandOverRequest(null, "this host goes into maintenance"))).To}' is SPM now";
+            return $"'{(await HandOverAsync(new HandOverRequest(null, "this host is entering maintenance"))).To}' is SPM now";
         }
         catch (Refusal refusal)
         {
-            return $"still SPM until another host can be: {refusal.Message}";
+            return $"still SPM until another host can take over: {refusal.Message}";
         }
     }
 

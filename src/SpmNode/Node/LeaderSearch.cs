@@ -18,20 +18,21 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         if (role is null)
         {
             return new LeaderRoute.Nobody(
-                $"this node is taking its host id ({Self.HostId}), and does not know the SPM before it has it. That takes {membership.Timing.JoinFree.TotalSeconds:0} s, longer when the id was left behind. Try again then.",
+                $"this node is acquiring its host id ({Self.HostId}) and does not know the SPM until then. "
+                + $"That takes {membership.Timing.JoinFree.TotalSeconds:0} s, or longer if the id was not released. Try again then.",
                 Soon: true);
         }
         if (role.Leader is not { IsReadable: true, IsFree: false } seen)
         {
             return new LeaderRoute.Nobody(
                 role.WhyNotElected is { } why
-                    ? $"there is no SPM at the moment, and this host does not become it: {why}."
-                    : "there is no SPM at the moment; one is being elected. Try again in a few seconds.",
+                    ? $"there is currently no SPM, and this host is not a candidate: {why}."
+                    : "there is currently no SPM; one is being elected. Try again in a few seconds.",
                 Soon: true);
         }
         if (seen.OwnerId == Self.HostId)
         {
-            return new LeaderRoute.Nobody("this node is taking the pool over or handing it over. Try again in a moment.", Soon: true);
+            return new LeaderRoute.Nobody("this node is in the middle of a takeover or handover. Try again in a moment.", Soon: true);
         }
         var record = membership.RecordOf(seen.OwnerId, seen.Generation);
         if (membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Dead or HostState.Free })
@@ -40,8 +41,8 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         }
         return record switch
         {
-            null => new LeaderRoute.Nobody($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: where it answers is not known."),
-            { Url: "" } => new LeaderRoute.Nobody($"the SPM is '{record.Name}', an offline verb; try again when it is done."),
+            null => new LeaderRoute.Nobody($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
+            { Url: "" } => new LeaderRoute.Nobody($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
             _ when address?.IsAnsweredHere(record.Url) != true => new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)),
             // A node that was started here again under another host id has its former life's address.
             _ when IsThisMachine(record) => new LeaderRoute.Nobody(
@@ -58,10 +59,11 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
     public string? Problem(LeaderView? seen) =>
         seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId && membership.RecordOf(seen.OwnerId, seen.Generation) is { Url.Length: > 0 } record
         && (address?.IsAnsweredHere(record.Url) == true && !IsThisMachine(record) || IsOutOfReach(record))
-        ? $"this host gets no space for its guests: {OutOfReach(record)}" : null;
+        ? $"this host cannot get space for its guests: {OutOfReach(record)}" : null;
 
     static string OutOfReach(HostRecord spm) =>
-        $"the SPM, {KnownHost.Call(spm.Host, spm.Name)}, tells other hosts the address {spm.Url}, which leads back to the host that uses it. {NodeAddress.Advice("the SPM's node", spm.Url)}";
+        $"the SPM, {KnownHost.Call(spm.Host, spm.Name)}, advertises the address {spm.Url}, which leads back to whichever host uses it. "
+        + $"{NodeAddress.Advice("the SPM's node", spm.Url)}";
 
     SpmSilence SilenceOf(LeaderView seen, HostRecord? record) => new(
         record?.Name, record?.Url ?? "",

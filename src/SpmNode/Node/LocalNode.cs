@@ -104,7 +104,7 @@ sealed class LocalNode : INodeService
     {
         if (exclusive)
         {
-            throw Refusal.Unsupported("--exclusive keeps other hosts away, and a domain on a host's own disk has none. Leave it out.");
+            throw Refusal.Unsupported("--exclusive locks out other hosts, and a domain on local storage has none. Omit it.");
         }
         return await hooks.ActivateAsync(reference, pool, IsActive, async () =>
         {

@@ -22,7 +22,8 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
     {
         if ((moved ??= await LookAsync()) is not null)
         {
-            throw Refusal.Damaged($"{membership.Ground.Path}: {moved}. This node ends, and writes nothing more where it was. When that is in order again, start the node: it finds the new place, and its guests go on.");
+            throw Refusal.Damaged($"{membership.Ground.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
+                + "Once that is resolved, start the node: it finds the new location, and its guests continue.");
         }
     }
 

@@ -17,7 +17,7 @@ sealed class NodeEvents(ILeaseGround ground, HistoryQueue? queue, TimeProvider c
 
     public EventNoticeReply Take(EventNotice notice) => notice.Events is { Count: <= MostInNotice } events
         ? new EventNoticeReply(queue?.Take(new EventNotice(events)) ?? false)
-        : throw Refusal.Invalid($"'events' is a list of at most {MostInNotice} events.");
+        : throw Refusal.Invalid($"'events' must be a list of at most {MostInNotice} events.");
 
     public async Task<IReadOnlyList<PoolEvent>> AnswerAsync(EventsRequest asked)
     {
@@ -33,7 +33,8 @@ sealed class NodeEvents(ILeaseGround ground, HistoryQueue? queue, TimeProvider c
         }
         catch (TimeoutException)
         {
-            throw Refusal.Unavailable($"{ground.Path} does not answer within {Patience.TotalSeconds:0} s, and the pool's history lies there. 'spm status' says how this node is.");
+            throw Refusal.Unavailable($"{ground.Path}, which stores the pool's event log, "
+                + $"did not respond within {Patience.TotalSeconds:0} s. 'spm status' shows the state of this node.");
         }
 
         IReadOnlyList<PoolEvent> WithWaiting(IReadOnlyList<PoolEvent> known)

@@ -39,7 +39,8 @@ sealed class NodeService : INodeService
         reading = node.Volumes.Reading
             .On((EventsRequest asked) => events.AnswerAsync(asked))
             // Strangers may ask this: they do not make the node read.
-            .On((AuthorityRequest _) => Task.FromResult(node.People?.Trusted ?? throw Refusal.Unavailable("this node does not have the key of the pool's authority yet. Try again in a few seconds; 'spm status' says when something is wrong.")));
+            .On((AuthorityRequest _) => Task.FromResult(node.People?.Trusted ?? throw Refusal.Unavailable(
+                "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
     }
 
     ILeaseGround Ground => node.Ground;

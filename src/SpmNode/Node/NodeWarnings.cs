@@ -23,18 +23,21 @@ static class NodeWarnings
         }
         else if (node.Pool is not null && !watchdog.IsArmed)
         {
-            Add(Care, $"the watchdog ({watchdog.Name}) is not armed although this host is SPM: the node's log says why. A write already queued when this host hangs may land late");
+            Add(Care, $"the watchdog ({watchdog.Name}) is not armed although this host is SPM: see the node's log for the reason. "
+                + "A write already queued when this host hangs may land late");
         }
         node.Openings.ToList().ForEach(opening => Add(Note, opening));
         if (node.Counters.StaleWrites is > 0 and var stale)
         {
-            Add(Care, $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; a host hangs or its storage delays writes");
+            Add(Care, $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; "
+                + "a host is hanging or its storage delays writes");
         }
         Add(Bad, node.Reach?.Problem);
         foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
         {
             var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
-            Add(Care, $"{KnownHost.Call(host, name)} runs, and this host does not reach it over the network: check the network between the two");
+            Add(Care, $"{KnownHost.Call(host, name)} is running, but this host does not reach it over the network: "
+                + "check the network between the two");
         }
         hungry.ToList().ForEach(guest => Add(Bad, guest));
         Add(Bad, hungry.Count == 0 ? node.Spm.Problem(node.SpmRole?.Leader) : null);
@@ -50,7 +53,7 @@ static class NodeWarnings
             foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
                 .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))
             {
-                Add(Bad, $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data are not in the "
+                Add(Bad, $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data is not in the "
                     + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'");
             }
         }
@@ -63,12 +66,13 @@ static class NodeWarnings
         if (node.Membership.Keeper?.Hosts.Snapshot().Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0) is { } used
             && VolumeWarnings.IsNear(used, HostIdChoice.Last))
         {
-            Add(Care, $"{used} of the pool's {HostIdChoice.Last} host ids are taken. "
-                + "Give a new host the --host-id of one that is gone for good");
+            Add(Care, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
+                + "Give a new host the --host-id of one that was permanently removed");
         }
         if (space is { Rules.Wrong: { Count: > 0 } wrong })
         {
-            Add(Care, $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' writes them anew");
+            Add(Care,
+                $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' rewrites them");
         }
         (node.SpmRole?.Problems ?? []).ToList().ForEach(problem => Add(Care, problem));
         return warnings;

@@ -11,7 +11,10 @@ static class NotHere
     {
         var records = await Task.WhenAll(hosts.Select(async host => (Host: host, Record: await membership.ReadRecordAsync(host))));
         return Refusal.Conflict(
-            $"volume {volume.Name}{(volume.Alias is { } alias ? $" ('{alias}')" : "")} is not active on this host, '{membership.Identity.Name}', but on "
-            + $"{string.Join(", ", records.Select(user => KnownHost.Call(user.Host, user.Record?.Name) + (user.Record?.Url is { Length: > 0 } url ? $" at {url}" : "")))}. Deactivate it there, from here with --on.");
+            $"volume {volume.Name}{(volume.Alias is { } alias ? $" ('{alias}')" : "")} is not active on this host, "
+            + $"'{membership.Identity.Name}', but on "
+            + string.Join(", ", records.Select(user =>
+                KnownHost.Call(user.Host, user.Record?.Name) + (user.Record?.Url is { Length: > 0 } url ? $" at {url}" : "")))
+            + ". Deactivate it there, or from here with --on.");
     }
 }

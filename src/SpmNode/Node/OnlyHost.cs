@@ -11,7 +11,9 @@ sealed class OnlyHost(string name) : IHostService
     public Task<HandOverReply> HandOverAsync(HandOverRequest request) => throw Alone;
 
     public Task<string?> RedirectToHostAsync(string host) => string.Equals(host, name, StringComparison.OrdinalIgnoreCase)
-        ? Task.FromResult<string?>(null) : throw Refusal.NotFound($"this domain is on a disk of host '{name}', and no other host has a part in it. Ask the node of '{host}' with --url.");
+        ? Task.FromResult<string?>(null) : throw Refusal.NotFound(
+            $"this domain is on local storage of host '{name}' and is not shared with other hosts. "
+            + $"Contact the node of '{host}' with --url.");
 
     public Task<HostWishesReply> WishAsync(HostWishesRequest request) => throw Alone;
 
@@ -19,5 +21,5 @@ sealed class OnlyHost(string name) : IHostService
 
     public Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request) => throw Alone;
 
-    Refusal Alone => Refusal.Unsupported($"this domain is on a disk of host '{name}', which is the only one that uses it.");
+    Refusal Alone => Refusal.Unsupported($"this domain is on local storage of host '{name}', the only host that uses it.");
 }

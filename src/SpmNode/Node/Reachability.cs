@@ -27,10 +27,14 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
             if (NodeAddress.IsForOwnHostOnly(address.Url))
             {
                 return (alike ?? others.Find(record => record.BootId != membership.Identity.BootId)) is { } other
-                    ? $"{KnownHost.Call(other.Host, other.Name)} is another machine and cannot reach this node at {address.Url}: while this host is SPM, guests there get no space. {NodeAddress.Advice("this node", address.Url)}"
+                    ? $"{KnownHost.Call(other.Host, other.Name)} is another machine and cannot reach this node at {address.Url}: "
+                        + $"while this host is SPM, guests there cannot get space. {NodeAddress.Advice("this node", address.Url)}"
                     : null;
             }
-            return alike is null ? null : $"{KnownHost.Call(alike.Host, alike.Name)} tells the same address as this node, {address.Url}: correct --listen or --advertise on one of the two hosts.";
+            return alike is null
+                ? null
+                : $"{KnownHost.Call(alike.Host, alike.Name)} advertises the same address as this node, {address.Url}: "
+                    + "correct --listen or --advertise on one of the two hosts.";
         }
     }
 
@@ -55,7 +59,9 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
         var now = Problem;
         if (now != told)
         {
-            log.Tell(now is null ? LogLevel.Information : LogLevel.Warning, now is null ? $"over: every host of the pool that runs reaches this node at {address.Url}" : $"WARNING: {now}");
+            log.Tell(now is null ? LogLevel.Information : LogLevel.Warning, now is null
+                ? $"resolved: every running host of the pool can reach this node at {address.Url}"
+                : $"WARNING: {now}");
         }
         told = now;
     }

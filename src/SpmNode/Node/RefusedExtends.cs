@@ -26,6 +26,7 @@ sealed class RefusedExtends(TimeProvider clock, IPoolHistory history)
             told.Clear();
         }
         told[(asked.Volume, why.Code)] = clock.GetTimestamp();
-        history.Note(PoolEvent.Of(EventKind.ExtendRefused, $"volume {asked.Volume} did not get its space: {why.Message}") with { Volume = asked.Volume });
+        history.Note(PoolEvent.Of(EventKind.ExtendRefused,
+            $"volume {asked.Volume} was not extended: {why.Message}") with { Volume = asked.Volume });
     }
 }

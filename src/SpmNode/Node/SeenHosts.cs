@@ -18,7 +18,7 @@ sealed class SeenHosts(IPoolHistory history)
         {
             if (host.State is HostState.Dead && lost.Add(host.Id) && hasLooked)
             {
-                history.Note(PoolEvent.Of(EventKind.HostLost, $"{name(host)} is dead: it does not renew its host id any more"));
+                history.Note(PoolEvent.Of(EventKind.HostLost, $"{name(host)} is dead: it no longer renews its host id"));
             }
             else if (host.State is HostState.Live && lost.Remove(host.Id))
             {

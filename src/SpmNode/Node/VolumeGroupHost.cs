@@ -43,7 +43,8 @@ sealed class VolumeGroupHost(
     public IEnumerable<WarningReply> Warnings =>
     [
         .. domain.Devices.Missing().Select(device => new WarningReply(
-            WarningReply.Bad, $"{device} of the domain is not seen by this host: volumes that lie there cannot be used here, and nothing is given away there")),
+            WarningReply.Bad, $"{device} of the domain is not visible to this host: volumes stored on it cannot be used here, "
+                + "and no space is allocated on it")),
         .. Paths?.Warnings ?? [],
     ];
 
@@ -103,7 +104,8 @@ sealed class VolumeGroupHost(
     /// <summary>The answer goes into the live table, too (R12).</summary>
     public async Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes)
     {
-        var active = await ActiveHereAsync(reference) ?? throw Refusal.Conflict($"volume {reference} is not active on this host any more. Try again.");
+        var active = await ActiveHereAsync(reference) ?? throw Refusal.Conflict(
+            $"volume {reference} is no longer active on this host. Try again.");
         var reply = await growth.GrowAsync(active.Volume, sizeBytes, CancellationToken.None, byPerson: true);
         guests.Grew(new(domain.Uuid, active.Volume), active.Export.AllocatedBytes);
         return reply;

@@ -54,7 +54,7 @@ static class FileReplacement
         _ = Native.close(descriptor);
         if (failed is not null)
         {
-            throw new IOException($"the file is there, but {directory} cannot be flushed: {failed}.");
+            throw new IOException($"the file was written, but {directory} cannot be flushed: {failed}.");
         }
     }
 }

@@ -11,12 +11,12 @@ static class FileRights
         var result = stackalloc byte[256];
         if (Native.statx(Native.AT_FDCWD, path, Native.AT_SYMLINK_NOFOLLOW, Native.STATX_UID | Native.STATX_MODE, result) != 0)
         {
-            return "it is not there";
+            return "it does not exist";
         }
         var (owner, mode) = (*(uint*)(result + OwnerAt), *(ushort*)(result + ModeAt));
         return (mode & KindMask) == Link ? "it is a link"
-            : owner != 0 ? $"it belongs to user {owner}"
-            : (mode & WrittenByOthers) != 0 ? "others may write it"
+            : owner != 0 ? $"it is owned by user {owner}"
+            : (mode & WrittenByOthers) != 0 ? "it is writable by others"
             : null;
     }
 }

@@ -27,7 +27,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         {
             if (await HookProcess.RunAsync(hook, change, clock, stop) is { } why)
             {
-                throw Refusal.Conflict($"{change.Verb} was not done, and nothing was changed: the hook {hook} {why}");
+                throw Refusal.Conflict($"{change.Verb} was not performed, and nothing was changed: the hook {hook} {why}");
             }
         }
     }
@@ -40,13 +40,14 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
             {
                 if (await HookProcess.RunAsync(hook, change, clock, CancellationToken.None) is { } why)
                 {
-                    warn($"{change.Verb} of {change.Volume ?? change.Alias ?? "the domain"} was done, but the hook {hook} {why}");
+                    warn($"{change.Verb} of {change.Volume ?? change.Alias ?? "the domain"} completed, but the hook {hook} {why}");
                 }
             }
         }
         catch (Refusal unfit)
         {
-            warn($"{change.Verb} of {change.Volume ?? change.Alias ?? "the domain"} was done, but its hooks were not run: {unfit.Message}");
+            warn(
+                $"{change.Verb} of {change.Volume ?? change.Alias ?? "the domain"} completed, but its hooks were not run: {unfit.Message}");
         }
     }
 
@@ -72,11 +73,13 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
     {
         if (OwnDirectory.OwnerOf(path) is var has && has != owner)
         {
-            throw Refusal.Conflict($"nothing was changed, since hooks run with this program's rights, and {path} belongs to user {has}: 'chown {(owner == 0 ? "root" : owner)} {path}', or remove it.");
+            throw Refusal.Conflict($"nothing was changed, because hooks run with this program's privileges and {path} is owned by user "
+                + $"{has}: 'chown {(owner == 0 ? "root" : owner)} {path}', or remove it.");
         }
         if ((ModeOf(path) & Writable) != 0)
         {
-            throw Refusal.Conflict($"nothing was changed, since hooks run with this program's rights, and others may write {path}: 'chmod go-w {path}', or remove it.");
+            throw Refusal.Conflict($"nothing was changed, because hooks run with this program's privileges and {path} is writable by "
+                + $"others: 'chmod go-w {path}', or remove it.");
         }
     }
 

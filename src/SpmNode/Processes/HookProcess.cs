@@ -46,7 +46,8 @@ static class HookProcess
             Kill(process);
             await process.WaitForExitAsync(CancellationToken.None);
             stop.ThrowIfCancellationRequested();
-            return $"did not end within {Limit.TotalSeconds:0} s, and was killed with all that it had started. What takes longer belongs in the background.";
+            return $"did not exit within {Limit.TotalSeconds:0} s and was killed, along with all processes it had started. "
+                + "Run longer work in the background.";
         }
         if (process.ExitCode == 0)
         {
@@ -55,7 +56,9 @@ static class HookProcess
         await Task.WhenAny(reading, Task.Delay(Drain, clock, CancellationToken.None));
         lock (words)
         {
-            return words.ToString().Trim().ReplaceLineEndings(" ") is { Length: > 0 } said ? $"says: {said}" : $"ended with {process.ExitCode}, and did not say why.";
+            return words.ToString().Trim().ReplaceLineEndings(" ") is { Length: > 0 } said
+                ? $"reported: {said}"
+                : $"exited with {process.ExitCode} and gave no reason.";
         }
     }
 

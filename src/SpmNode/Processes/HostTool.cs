@@ -37,7 +37,7 @@ static class HostTool
         }
         catch (Win32Exception)
         {
-            throw Refusal.Unavailable($"{program} is not installed; the package {package} has it.");
+            throw Refusal.Unavailable($"{program} is not installed; install the package {package}.");
         }
     }
 }

@@ -91,7 +91,7 @@ sealed class LoopDevice : IDisposable
             // Somebody else took the same free number in between.
             if (error != Native.EBUSY || attempt >= 20)
             {
-                throw Failure($"{path} does not take {file}", error);
+                throw Failure($"{path} cannot be attached to {file}", error);
             }
         }
     }
@@ -122,7 +122,7 @@ sealed class LoopDevice : IDisposable
         catch (FileNotFoundException) when (path.StartsWith("/dev/", StringComparison.Ordinal))
         {
             // A container without loop devices: nothing here can be done about it from inside.
-            throw new UnauthorizedAccessException($"{path} does not exist here");
+            throw new UnauthorizedAccessException($"{path} does not exist");
         }
     }
 

@@ -9,7 +9,7 @@ sealed class SocketGroup(string name, string option)
     const UnixFileMode ForGroup = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
     /// <exception cref="Refusal">This host has no such group.</exception>
-    uint Id => Groups.Find(name) ?? throw Refusal.Invalid($"there is no group '{name}' on this host. Create it, or correct {option}.");
+    uint Id => Groups.Find(name) ?? throw Refusal.Invalid($"group '{name}' does not exist on this host. Create it, or correct {option}.");
 
     /// <exception cref="Refusal">As above.</exception>
     /// <exception cref="UnauthorizedAccessException">The socket cannot be given to the group.</exception>
@@ -35,7 +35,7 @@ sealed class SocketGroup(string name, string option)
     {
         if (Native.chown(path, Native.geteuid(), Id) != 0)
         {
-            throw new UnauthorizedAccessException($"{path} cannot be given to the group '{name}'");
+            throw new UnauthorizedAccessException($"{path} cannot be assigned to the group '{name}'");
         }
     }
 }

@@ -43,7 +43,8 @@ static class QemuCommand
     }
 
     static Process Start(IEnumerable<string> arguments, string directory, bool makesFiles) => QemuProcess.Start(
-        "qemu-img", arguments, directory, "qemu-img is not installed; it makes and changes the qcow2 images of thin volumes. Install qemu-utils, or use raw volumes.",
+        "qemu-img", arguments, directory, "qemu-img is not installed; it is needed to create and modify the qcow2 images of thin volumes. "
+            + "Install qemu-utils, or use raw volumes.",
         makesFiles: makesFiles);
 
     /// <summary>With -p it draws "    (12.34/100%)" and a carriage return, again and again.</summary>

@@ -52,7 +52,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
         catch (Qcow2Refused refused)
         {
-            throw Refusal.Damaged($"how much space volume {lower.Volume} needs to take in {upper.Volume} is unknown, because one of the images is damaged: {refused.Message}. Nothing was written.");
+            throw Refusal.Damaged($"cannot determine how much space volume {lower.Volume} needs to merge {upper.Volume}, "
+                + $"because one of the images is damaged: {refused.Message}. Nothing was written.");
         }
     }
 
@@ -98,7 +99,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         {
             // In use when its host crashed: QEMU takes it for nothing any more, and yet resizes no image that has one ("Operation not supported").
             await QemuCommand.RunAsync(
-                $"removing the bitmap '{bitmap}', which no backup can use any more, from volume {image.Volume}", served.Directory, ["bitmap", "--remove", Alone(served, image), bitmap], null, stop);
+                $"removing the bitmap '{bitmap}', which backups can no longer use, from volume {image.Volume}",
+                served.Directory, ["bitmap", "--remove", Alone(served, image), bitmap], null, stop);
         }
         await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory, ["resize", "-q", Alone(served, image), $"{capacityBytes}"], null, stop);
         await served.FlushAsync();
@@ -110,7 +112,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         await using var served = await ServeAsync([image], mayWrite, _ => true);
         string[] named = parent is null ? ["-b", ""] : ["-b", parent.Volume, "-F", Name(parent.Format)];
         // Unsafe is the word for "the content is not compared": it is known to be the same.
-        await QemuCommand.RunAsync($"naming the parent of volume {image.Volume}", served.Directory, ["rebase", "-q", "-u", "-f", "qcow2", .. named, served.UriOf(image)], null, stop);
+        await QemuCommand.RunAsync($"setting the parent of volume {image.Volume}",
+            served.Directory, ["rebase", "-q", "-u", "-f", "qcow2", .. named, served.UriOf(image)], null, stop);
         await served.FlushAsync();
     }
 
@@ -152,7 +155,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
         catch (Exception failed) when (failed is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            throw Refusal.Unavailable($"qemu-img told nothing of '{key}' for {image}: {failed.Message}");
+            throw Refusal.Unavailable($"qemu-img did not report '{key}' for {image}: {failed.Message}");
         }
     }
 }

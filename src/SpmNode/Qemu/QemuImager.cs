@@ -46,12 +46,14 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         try
         {
             await QemuCommand.RunAsync(
-                $"making the image of volume {volume}", served.Directory, ["create", "-q", "-f", "qcow2", .. below, served.UriOf(layer), $"{virtualSizeBytes}"], null, limit.Token);
+                $"creating the image of volume {volume}",
+                served.Directory, ["create", "-q", "-f", "qcow2", .. below, served.UriOf(layer), $"{virtualSizeBytes}"], null, limit.Token);
             await served.FlushAsync();
         }
         catch (OperationCanceledException)
         {
-            throw Refusal.Unavailable($"qemu-img did not make the image of volume {volume} within {Limit.TotalSeconds:0} s. Is the storage slow?");
+            throw Refusal.Unavailable(
+                $"qemu-img did not create the image of volume {volume} within {Limit.TotalSeconds:0} s. Is the storage slow?");
         }
     }
 
@@ -77,7 +79,8 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
     }
 
     /// <summary>All of them before the first byte: what lies on a device that is not seen is not half done.</summary>
-    List<VolumeSegment> Pieces(IReadOnlyList<SegmentReply> segments) => [.. segments.Select(segment => space.Segment("to be emptied", segment))];
+    List<VolumeSegment> Pieces(IReadOnlyList<SegmentReply> segments) => [.. segments.Select(segment => space.Segment(
+        "to be cleared", segment))];
 
     static async Task InStepsAsync(VolumeSegment piece, long step, Func<bool> mayWrite, Action<long>? done, Func<long, long, ValueTask> act)
     {
@@ -85,7 +88,7 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         {
             if (!mayWrite())
             {
-                throw Refusal.NotLeader("this host stopped being SPM while it emptied free extents; try again.");
+                throw Refusal.NotLeader("this host stopped being SPM while clearing free extents; try again.");
             }
             var length = Math.Min(step, piece.LengthBytes - at);
             await act(piece.DeviceOffsetBytes + at, length);

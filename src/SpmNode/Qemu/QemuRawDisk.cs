@@ -26,7 +26,7 @@ sealed class QemuRawDisk : IRawDisk
     /// <param name="advice">What to do when a part of it fails.</param>
     public static async Task<QemuRawDisk> OpenAsync(
         IAsyncDisposable served, Func<Task<StorageDaemon>> open, bool writable, string name, CancellationToken stop,
-        string advice = "See the node's log; sending the same again is harmless")
+        string advice = "See the node's log; it is safe to resend the same data")
     {
         StorageDaemon? daemon = null;
         try
@@ -63,7 +63,8 @@ sealed class QemuRawDisk : IRawDisk
 
     public async Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop)
     {
-        var map = await QemuCommand.RunAsync($"reading where {name} has data", daemon.Directory, ["map", "--output=json", "-f", "raw", address], null, stop);
+        var map = await QemuCommand.RunAsync(
+            $"reading the allocation map of {name}", daemon.Directory, ["map", "--output=json", "-f", "raw", address], null, stop);
         var runs = new List<DiskRun>();
         using var json = JsonDocument.Parse(map);
         foreach (var entry in json.RootElement.EnumerateArray())
@@ -96,7 +97,7 @@ sealed class QemuRawDisk : IRawDisk
         }
         catch (IOException gone)
         {
-            throw Refusal.Unavailable($"{name} cannot be reached any more: {gone.Message}");
+            throw Refusal.Unavailable($"{name} is no longer reachable: {gone.Message}");
         }
     }
 
@@ -107,9 +108,9 @@ sealed class QemuRawDisk : IRawDisk
             case 0:
                 return;
             case NoSpace:
-                throw Refusal.NoSpace($"{name} was not {done}: the pool is full. Delete volumes or add a device, then send the same again.");
+                throw Refusal.NoSpace($"{name} was not {done}: the pool is full. Delete volumes or add a device, then resend the data.");
             case NotPermitted:
-                throw Refusal.NotLeader($"{name} was not {done}: this host is not SPM any more.");
+                throw Refusal.NotLeader($"{name} was not {done}: this host is no longer the SPM.");
             default:
                 throw Refusal.Unavailable($"{name} was not {done}: error {error}. {advice}.");
         }

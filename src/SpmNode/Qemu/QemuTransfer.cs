@@ -67,7 +67,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         {
             await CheckSizeAsync(served, source, stop);
             return await StorageDaemon.OpenAsync(served, source.Name, clock, stop);
-        }, writable: false, source.Name, stop, "A part of it is damaged: copy or download it again");
+        }, writable: false, source.Name, stop, "Part of it is damaged: copy or download it again");
     }
 
     /// <summary>Makes a new file of another format of a raw one. Needs no pool.</summary>
@@ -76,7 +76,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
     {
         if (source.Format != DiskFormat.Raw)
         {
-            throw new InvalidOperationException("no header is read with the rights that make files");
+            throw new InvalidOperationException("image headers are never parsed with the privileges to create files");
         }
         await using var served = ServedFile.Serve(server, scratch, source);
         await QemuCommand.RunAsync(
@@ -93,7 +93,8 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         var size = QemuImageTool.Read(info, "virtual-size", source.Name);
         if (size - source.VirtualSizeBytes is < 0 or >= 512)
         {
-            throw Refusal.Conflict($"{source.Name} is not imported: its header says {source.VirtualSizeBytes} bytes, QEMU reads {size}. Convert it to qcow2 with the program that made it; nothing was written.");
+            throw Refusal.Conflict($"{source.Name} was not imported: its header specifies {source.VirtualSizeBytes} bytes, "
+                + $"but QEMU reads {size}. Convert it to qcow2 with the program that created it; nothing was written.");
         }
     }
 }

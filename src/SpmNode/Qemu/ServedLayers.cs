@@ -76,7 +76,7 @@ sealed class ServedLayers : IAsyncDisposable
     {
         if (layer.Format == VolumeFormat.Cow && await VolumeHeader.FaultAsync(new VolumeImage(table), layer.HasParent) is { } fault)
         {
-            throw Refusal.Conflict($"the image of volume {layer.Volume} is not opened: {fault}.");
+            throw Refusal.Conflict($"the image of volume {layer.Volume} was not opened: {fault}.");
         }
     }
 
@@ -106,7 +106,8 @@ sealed class ServedLayers : IAsyncDisposable
         {
             if (await export.FlushAsync(CancellationToken.None) != NbdError.None)
             {
-                throw new IOException($"what was written to volume {export.Name} could not be flushed. Check the paths to the storage and the kernel log.");
+                throw new IOException(
+                    $"writes to volume {export.Name} could not be flushed. Check the paths to the storage and the kernel log.");
             }
         }
     }

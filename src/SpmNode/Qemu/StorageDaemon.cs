@@ -192,5 +192,6 @@ sealed class StorageDaemon : IAsyncDisposable
     static string? Last(string complaint) => complaint.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).LastOrDefault();
 
     static Process Start(string directory, IEnumerable<string> arguments) => QemuProcess.Start(
-        "qemu-storage-daemon", arguments, directory, "qemu-storage-daemon is not installed; it opens chains of images. Install qemu-system-common.", talks: true);
+        "qemu-storage-daemon", arguments, directory,
+            "qemu-storage-daemon is not installed; it is needed to open image chains. Install qemu-system-common.", talks: true);
 }

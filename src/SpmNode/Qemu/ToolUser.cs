@@ -47,7 +47,8 @@ static class ToolUser
     {
         if (Native.chown(path, 0, Id) != 0)
         {
-            throw new IOException($"{path} cannot be given to QEMU's tools: its file system knows no owners. Use another directory for sockets.");
+            throw new IOException($"{path} cannot be made accessible to QEMU's tools: its file system does not support file ownership. "
+                + "Use another directory for sockets.");
         }
         File.SetUnixFileMode(path, mode);
     }

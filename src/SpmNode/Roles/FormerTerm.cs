@@ -22,9 +22,10 @@ static class FormerTerm
             return null;
         }
         var why = heard is { Why: { Length: > 0 } told } && heard.From == before.OwnerId && heard.Epoch == before.LeaseVersion ? $": {told}" : "";
-        var how = before.IsFree ? $"gave the role back{why}"
-            : silent is { } time ? string.Create(CultureInfo.InvariantCulture, $"ended without giving the role back; it was last seen alive {time.TotalSeconds:0.0} s before")
-            : "ended without giving the role back";
+        var how = before.IsFree ? $"released the role{why}"
+            : silent is { } time ? string.Create(CultureInfo.InvariantCulture,
+                $"stopped without releasing the role; it was last seen alive {time.TotalSeconds:0.0} s earlier")
+            : "stopped without releasing the role";
         return PoolEvent.Of(EventKind.TookOver, $"{owner}, SPM with epoch {before.LeaseVersion}, {how}") with
         {
             Epoch = before.LeaseVersion, Seconds = before.IsFree ? null : silent is { } last ? Math.Round(last.TotalSeconds, 1) : null,

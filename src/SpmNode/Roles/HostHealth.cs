@@ -26,7 +26,7 @@ sealed class HostHealth(LeaseTiming timing, TimeProvider clock, ILeaseObserver? 
             {
                 return renewals.IsSick ? $"its lease renewals fail or take longer than {SlowAfter.TotalSeconds:0.#} s"
                     : commits.IsSick ? $"its commits take longer than {SlowAfter.TotalSeconds:0.#} s"
-                    : recoversAt > clock.GetElapsedTime(0) ? "it stepped down a moment ago because it was slow"
+                    : recoversAt > clock.GetElapsedTime(0) ? "it recently stepped down because it was slow"
                     : null;
             }
         }

@@ -60,12 +60,13 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
             {
                 // It woke from a sleep that began before this lock was held.
             }
-            log.Say("this machine is about to sleep; what this node leads ends first");
+            log.Say("this machine is about to sleep; this node gives up the SPM role first");
             var ended = gate.CloseAsync();
             // Not given up when the node is asked to stop: its term has to end all the same.
             await Task.WhenAny(ended, Pause.ForAsync(TermLimit, clock, CancellationToken.None));
             log.Tell(ended.IsCompleted ? LogLevel.Information : LogLevel.Warning, ended.IsCompleted ? "not SPM: this machine may sleep"
-                : $"the term has not ended within {TermLimit.TotalSeconds:0} s; this machine sleeps all the same, and this process is killed when it wakes after its deadline");
+                : $"the term has not ended within {TermLimit.TotalSeconds:0} s; this machine sleeps anyway, "
+                    + "and this process is killed if it wakes after its deadline");
             manager.LetGo();
             await AwakeAsync(manager, stop);
             gate.Open();
@@ -86,7 +87,8 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            throw new IOException($"it announced that this machine sleeps, and did not say within {AwakeLimit.TotalSeconds:0} s that it is awake again");
+            throw new IOException(
+                $"it announced that this machine is going to sleep, but did not report a wake-up within {AwakeLimit.TotalSeconds:0} s");
         }
     }
 }

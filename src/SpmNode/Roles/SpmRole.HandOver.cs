@@ -29,7 +29,7 @@ sealed partial class SpmRole
         }
         if (Interlocked.CompareExchange(ref order, wanted, null) is not null)
         {
-            throw Refusal.Conflict("a hand-over is under way; try again when it is done.");
+            throw Refusal.Conflict("a handover is in progress; try again when it has completed.");
         }
         if (term is null)
         {
@@ -47,8 +47,8 @@ sealed partial class SpmRole
             var unfit = Role != RoleName.Following ? $"it is {Role.ToString().ToLowerInvariant()}"
                 : !membership.IsValid ? "it does not hold its host id"
                 : membership.Wishes.Maintenance ? "it is in maintenance"
-                : Sleep.IsClosed ? "its machine goes to sleep"
-                : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} has no record of ours"
+                : Sleep.IsClosed ? "its machine is going to sleep"
+                : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} has no spm host record"
                 : isolation.IsCutOff ? "it reaches fewer than half of the other hosts over the network"
                 : health?.Illness;
             if (unfit is not null)
@@ -78,14 +78,16 @@ sealed partial class SpmRole
             heard = new HandOverNotice(HandOverStage.Prepare, membership.Identity.HostId, epoch, successor.Host);
             return new Departure(wanted, successor);
         }
-        var why = refusals.Count > 0 ? string.Join("; ", refusals) : wanted.To is { } to ? $"host id {to} is in maintenance, does not live, or says nowhere how to reach it" : "no other host could be SPM";
+        var why = refusals.Count > 0 ? string.Join("; ", refusals)
+            : wanted.To is { } to ? $"host id {to} is in maintenance, is not alive, or advertises no address"
+            : "no other host can become SPM";
         problems.Note(RoleProblem.HandOver, $"not handing over ({wanted.Why}): {why}");
         wanted.End(new HandOverEnd.Stayed(why));
         return null;
     }
 
     /// <summary>An order that came when the term was ending in another way.</summary>
-    void EndLeftoverOrder() => Interlocked.Exchange(ref order, null)?.End(new HandOverEnd.Stayed("the term ended meanwhile"));
+    void EndLeftoverOrder() => Interlocked.Exchange(ref order, null)?.End(new HandOverEnd.Stayed("the term ended in the meantime"));
 
     /// <param name="ends">This process goes: the message must be out before.</param>
     async Task DepartAsync(Departure leaving, ulong epoch, bool released, bool ends)
@@ -101,7 +103,7 @@ sealed partial class SpmRole
         }
         wanted.End(released
             ? new HandOverEnd.Released(successor.Host, successor.Name, epoch, leaving.StoppedAt)
-            : new HandOverEnd.Stayed("the lease could not be given back"));
+            : new HandOverEnd.Stayed("the lease could not be released"));
         if (ends)
         {
             // Otherwise not waited for: a successor that is busy answers late, and whoever asks this node meanwhile waits for its next look.
@@ -137,7 +139,7 @@ sealed partial class SpmRole
         }
         catch (Refusal refusal)
         {
-            problems.Note(RoleProblem.Request, $"asked '{owner.Name}' for the role: {refusal.Message}");
+            problems.Note(RoleProblem.Request, $"requested the role from '{owner.Name}': {refusal.Message}");
         }
     }
 }

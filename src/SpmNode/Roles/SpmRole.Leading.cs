@@ -45,7 +45,8 @@ sealed partial class SpmRole
             if (unguarded is not null)
             {
                 // R21: others count on being told the truth about this host's watchdog.
-                problems.Note(RoleProblem.Takeover, $"took the SPM lease, version {version}, but not the pool: {unguarded}");
+                problems.Note(RoleProblem.Takeover,
+                    $"acquired the SPM lease, version {version}, but could not take over the pool: {unguarded}");
                 return (0, true);
             }
             _ = DisarmInTimeAsync(fence);
@@ -58,10 +59,11 @@ sealed partial class SpmRole
             switch (await beginning)
             {
                 case TermStart.EpochNotAbove not:
-                    log.Say($"epoch {not.EpochOnDisk} is on disk, lease version {version} is not above it: taking a higher one");
+                    log.Say($"epoch {not.EpochOnDisk} is on disk, and lease version {version} is not above it: acquiring a higher one");
                     return (not.EpochOnDisk, false);
                 case TermStart.Failed failed:
-                    problems.Note(RoleProblem.Takeover, $"took the SPM lease, version {version}, but not the pool: {failed.Why}");
+                    problems.Note(RoleProblem.Takeover,
+                        $"acquired the SPM lease, version {version}, but could not take over the pool: {failed.Why}");
                     return (0, true);
                 case TermStart.Begun begun:
                     leaving = await ServeAsync(begun.Term, lease, lost, stop);
@@ -112,7 +114,7 @@ sealed partial class SpmRole
             {
                 if (stop.IsCancellationRequested || Sleep.IsClosed)
                 {
-                    var why = stop.IsCancellationRequested ? "this node ends" : "this machine goes to sleep";
+                    var why = stop.IsCancellationRequested ? "this node is stopping" : "this machine is going to sleep";
                     // Now: a moment later the lease is gone, and then this process.
                     NoteSteppingDown(epoch, why);
                     leaving = await PrepareAsync(new HandOverOrder(null, why), begun, writing, lost) ?? new Departure(null, null);
@@ -185,7 +187,8 @@ sealed partial class SpmRole
         if (!steppedDown)
         {
             steppedDown = true;
-            History.Note(PoolEvent.Of(EventKind.SteppedDown, $"'{membership.Identity.Name}' is the SPM no longer: {why}") with { Epoch = epoch });
+            History.Note(PoolEvent.Of(EventKind.SteppedDown,
+                $"'{membership.Identity.Name}' is no longer the SPM: {why}") with { Epoch = epoch });
         }
     }
 
@@ -198,7 +201,7 @@ sealed partial class SpmRole
         catch (Exception broken)
         {
             // S4: what cannot even be judged ends the term, not silently the recovery.
-            begun.Fence.Close($"the recovery of open operations failed: {broken.Message}");
+            begun.Fence.Close($"the recovery of unfinished operations failed: {broken.Message}");
         }
     }
 
@@ -211,7 +214,7 @@ sealed partial class SpmRole
         {
             if (Sleep.IsClosed && Now - (sleepsSince ??= Now) > SleepPatience)
             {
-                wanted.End(new HandOverEnd.Stayed("this machine goes to sleep"));
+                wanted.End(new HandOverEnd.Stayed("this machine is going to sleep"));
                 return null;
             }
             await Task.WhenAny(preparing, writing, lost, Pause.ForAsync(Least(NextWatch, SleepPatience / 4), clock, CancellationToken.None));
@@ -220,7 +223,7 @@ sealed partial class SpmRole
         {
             return await preparing;
         }
-        wanted.End(new HandOverEnd.Stayed("the term ended meanwhile"));
+        wanted.End(new HandOverEnd.Stayed("the term ended in the meantime"));
         return null;
     }
 

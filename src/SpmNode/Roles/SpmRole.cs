@@ -128,7 +128,7 @@ sealed partial class SpmRole(
             case AcquireOutcome.OwnedByLiveHost or AcquireOutcome.OwnerMayLive:
                 break;
             case var other:
-                problems.Note(RoleProblem.Lease, $"the SPM lease was not taken: {other}");
+                problems.Note(RoleProblem.Lease, $"the SPM lease was not acquired: {other}");
                 break;
         }
         return (minimumVersion, false);
@@ -180,7 +180,9 @@ sealed partial class SpmRole(
     string? Silence(LeaderView seen) =>
         seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId && membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner
         && owner.State != HostState.Free && owner.Generation == seen.Generation && Now - owner.Since > 2 * membership.Ground.Timing.RenewalInterval + TimeSpan.FromSeconds(2)
-        ? $"the SPM, {KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: another host takes over once it is proven dead, {membership.Ground.Timing.FailoverBound.TotalSeconds:0.#} s after its last renewal at the latest"
+        ? $"the SPM, {KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
+            + $"another host takes over once it is proven dead, at most {membership.Ground.Timing.FailoverBound.TotalSeconds:0.#} s after "
+            + "its last renewal"
         : null;
 
     bool ShouldCampaign(LeaderView seen)
@@ -205,7 +207,8 @@ sealed partial class SpmRole(
     {
         // R23: an SPM of another kind may be at work; it does not know our epochs.
         WhyNotElected = !seen.IsReadable ? $"the SPM lease cannot be read: {seen.IoError ?? seen.Error.Explain()}"
-            : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} seems to live and has no record of ours (oVirt, or another program)"
+            : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
+                + "or another program)"
             : null;
         problems.Set(RoleProblem.Campaign, WhyNotElected is null ? null : $"not campaigning: {WhyNotElected}");
         if (WhyNotElected is not null)
@@ -239,7 +242,7 @@ sealed partial class SpmRole(
     {
         if (outcome is not (ReleaseOutcome.Released or ReleaseOutcome.NotHeld) and var kept)
         {
-            problems.Note(RoleProblem.Release, $"the SPM lease was not given back: {kept}");
+            problems.Note(RoleProblem.Release, $"the SPM lease was not released: {kept}");
             return false;
         }
         return true;

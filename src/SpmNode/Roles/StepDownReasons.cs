@@ -30,7 +30,7 @@ sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan lookInterval)
     {
         // sanlock's request record asks for a version above the held one; the next grant makes it void by itself.
         var why = seen?.Request is { Mode: not 0 } request && seen.LeaseVersion == epoch && request.LeaseVersion > epoch
-                ? "the lease was asked for by a request record"
+                ? "the lease was requested through a request record"
             : wishes.Maintenance ? "this host is in maintenance"
             : illness;
         if (why is null || now - triedAt < Again)

@@ -20,7 +20,8 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
     {
         if (request is ArrivalRequest arrival && (string.IsNullOrWhiteSpace(arrival.Volume) || string.IsNullOrWhiteSpace(arrival.From)))
         {
-            throw Refusal.Invalid("what moves, and from where? 'volume' names it, 'from' is the address of a node that it leaves.");
+            throw Refusal.Invalid(
+                "the request is incomplete: 'volume' is the volume to move, 'from' is the address of a node of the source pool.");
         }
         var (id, pool) = (Id(request.Request), leading());
         return board.Begin(id, request.Kind, request.Volume, request.WhyNotCancelled, (progress, stop) =>
@@ -51,8 +52,8 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
     static Refusal Why(TaskReply ended) => ended switch
     {
         { Error: { } why, Code: { } code } => new Refusal(Enum.Parse<RefusalCode>(code), why),
-        { State: "cancelled" } => Refusal.Conflict($"task {ended.Task} was cancelled while it ran; nothing of it is left."),
-        _ => Refusal.Unavailable($"what became of task {ended.Task} is not kept any more; try again with the same id."),
+        { State: "cancelled" } => Refusal.Conflict($"task {ended.Task} was cancelled while running and was rolled back."),
+        _ => Refusal.Unavailable($"the result of task {ended.Task} is no longer kept; try again with the same id."),
     };
 
     public IReadOnlyList<TaskReply> List() => board.List();
@@ -73,13 +74,16 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
     {
         if (!RequestId.TryParse(task, out var id))
         {
-            throw Refusal.Invalid($"'{task}' is not the id of a task: HOST.LIFE.NUMBER is expected, as 'spm task list' prints it.");
+            throw Refusal.Invalid($"'{task}' is not a task id: HOST.LIFE.NUMBER is expected, as printed by 'spm task list'.");
         }
-        return leading().Recall(id) ?? throw Refusal.NotFound($"there is no task {task}. One whose SPM ended before it began anything leaves no trace; ask for the work again with the same id.");
+        return leading().Recall(id) ?? throw Refusal.NotFound(
+            $"task {task} was not found. A task leaves no trace if its SPM stopped before making any change; "
+            + "repeat the request with the same id.");
     }
 
     /// <summary>The id under which a request's task runs: its own, or a new one.</summary>
     public string Id(string? request) => request is null ? ids.Next()
         : RequestId.TryParse(request, out _) ? request
-        : throw Refusal.Invalid("the request's id is not one: HOST.LIFE.NUMBER is expected, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. Leave it out, or fix the caller.");
+        : throw Refusal.Invalid("the request id is invalid: HOST.LIFE.NUMBER is expected, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. "
+            + "Omit it, or fix the caller.");
 }

@@ -29,7 +29,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     {
         if (request.SizeBytes is <= 0 or > DomainLimits.LargestDiskBytes || request.Volume is null)
         {
-            throw Refusal.Invalid($"an upload of {request.SizeBytes} bytes is refused: announce the size of the disk, up to {SizeText.Format(DomainLimits.LargestDiskBytes)}, and the volume that it is to become.");
+            throw Refusal.Invalid($"an upload of {request.SizeBytes} bytes is refused: specify the size of the disk, "
+                + $"up to {SizeText.Format(DomainLimits.LargestDiskBytes)}, and the volume to create.");
         }
         var (id, verbs) = (tasks.Id(request.Volume.Request), leading());
         var upload = new Upload(request.SizeBytes, IdleLimit, clock);
@@ -49,13 +50,13 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     {
         if (string.IsNullOrWhiteSpace(request.Volume) || request.Request is null)
         {
-            throw Refusal.Invalid("what leaves, and under which id? 'volume' and 'request' say so.");
+            throw Refusal.Invalid("the request is incomplete: 'volume' is the volume to move, 'request' is the id of the departure.");
         }
         var (id, verbs) = (tasks.Id(request.Request), leading());
         if (tasks.Find(id) is { HasEnded: true })
         {
             // A copy of the message that comes late: opened again it would wait for somebody who has ended it.
-            throw Refusal.Conflict($"the departure {id} has ended. Ask with a new id.");
+            throw Refusal.Conflict($"the departure {id} has finished. Use a new id.");
         }
         if (!verbs.Has(request))
         {
@@ -113,7 +114,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     {
         if (!open.ContainsKey(id) && uploads.Count + downloads.Count + departures.Count >= MostOpen)
         {
-            throw Refusal.Unavailable($"{MostOpen} disks are on their way in and out, and no more are taken at once. Try again when one has ended; 'spm task list' shows them, and 'spm task cancel' ends one that nobody needs.");
+            throw Refusal.Unavailable($"{MostOpen} disk transfers are in progress, which is the limit. Try again when one has completed; "
+                + "'spm task list' shows them, and 'spm task cancel' stops one that is not needed.");
         }
         if (open.TryAdd(id, mine))
         {
@@ -131,7 +133,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             if (begun.Kind != kind)
             {
                 open.TryRemove(new(id, mine));
-                throw Refusal.Conflict($"{id} is the id of a task of kind {begun.Kind} that runs now. Give each request an id of its own.");
+                throw Refusal.Conflict($"{id} is the id of a running task of kind {begun.Kind}. Give each request its own id.");
             }
             await Task.WhenAny(opened, tasks.EndOf(id));
             if (!opened.IsCompleted)
@@ -146,5 +148,6 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     }
 
     static Refusal Gone(string transfer) => Refusal.NotFound(
-        $"there is no transfer {transfer} here: it has ended, or its SPM did. 'spm task show {transfer}' tells what is known of it.");
+        $"transfer {transfer} was not found: it has finished, or its SPM has stopped. "
+        + $"'spm task show {transfer}' shows what is known about it.");
 }

@@ -32,7 +32,7 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? Fixed)
     /// <summary>Only of one that somebody asked to end: whatever else stops work is a failure.</summary>
     public TaskStatus Stopped() => State == "cancelling"
         ? this with { State = "cancelled" }
-        : Failed(Refusal.Unavailable("it was interrupted; what it had begun is taken back. Try again."));
+        : Failed(Refusal.Unavailable("it was interrupted; its partial work is rolled back. Try again."));
 
     public TaskReply Reply() => new(Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && Fixed is null, Error?.Message, Error?.Code.ToString(), Result, Deleted);
 }

@@ -135,7 +135,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         }
         catch (TimeoutException)
         {
-            troubles[what] = $"the LUN has not answered for {Patience.TotalSeconds:0} s";
+            troubles[what] = $"the LUN has not responded for {Patience.TotalSeconds:0} s";
             return await read;
         }
     }

@@ -61,7 +61,7 @@ static class PageFiles
         ".css" => "text/css; charset=utf-8",
         ".js" => "text/javascript; charset=utf-8",
         ".svg" => "image/svg+xml",
-        var other => throw new InvalidOperationException($"what is a {other} in the page?"),
+        var other => throw new InvalidOperationException($"the web UI has no content type for {other}"),
     };
 
     sealed record PageFile(string Name, string Type, string Tag, byte[] Content);

@@ -31,7 +31,8 @@ static class PoolPicture
     [
         .. looks.SelectMany(look => (look.Status.Ranked ?? [.. look.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))]).Select(warning => (warning, look.Status.Name)))
             .GroupBy(said => said.warning, said => said.Name).Select(said => new WarningRow(said.Key.Text, said.Key.Level, [.. said.Distinct()])),
-        .. troubles.OrderBy(trouble => trouble.Key).Select(trouble => new WarningRow($"this page cannot show {trouble.Key} as they are now: {trouble.Value}", WarningReply.Care, [])),
+        .. troubles.OrderBy(trouble => trouble.Key).Select(trouble => new WarningRow(
+            $"the web UI cannot show the current state of {trouble.Key}: {trouble.Value}", WarningReply.Care, [])),
     ];
 
     /// <summary>What grows, as the host knows that serves it: the list of volumes is read from the LUN, and more rarely.</summary>

@@ -34,7 +34,7 @@ public sealed class CliHostSetupTests
         Assert.Contains("Nothing was written", shown, StringComparison.Ordinal);
         Assert.Equal(before, Said(etc));
         (await SetupAsync("--lun", $"{names}/own", "--yes")).Refused("volume group 'own'", "not a storage domain");
-        (await SetupAsync("--lun", device.Device, "--yes")).Refused("no name that stays the same", "/dev/disk/by-id");
+        (await SetupAsync("--lun", device.Device, "--yes")).Refused("no persistent name", "/dev/disk/by-id");
         (await SetupAsync("--yes")).Misused("--lun");
         Assert.Equal(before, Said(etc));
 

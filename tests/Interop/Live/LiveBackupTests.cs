@@ -37,14 +37,14 @@ public sealed class LiveBackupTests
         await NbdTool.RunAsync("qemu-img", "check", third[0].File);
         await pool.RefusedAsync($"volume restore {to}/c1 {to}/c3", "since checkpoint 'c2'");
         await File.AppendAllTextAsync(second[0].File, "x");
-        await pool.RefusedAsync($"volume restore {to}/c1 {to}/c2", "checksum differs");
+        await pool.RefusedAsync($"volume restore {to}/c1 {to}/c2", "checksum mismatch");
         await pool.RefusedAsync($"volume import {third[0].File} --format qcow2", "it is an increment");
         await pool.BackUpAsync(new GuestWork.Backup("c3"));
         await pool.RefusedAsync(new GuestWork.Backup("c9", Since: "c8"), "The disk has 'c1', 'c2', 'c3'.");
         await guest.KillAsync();
         await guest.StartAsync(pool.Host);
-        await pool.RefusedAsync(new GuestWork.Backup("c4", Since: "c2"), "is gone");
-        await pool.RefusedAsync(new GuestWork.Backup("c4", IdleSeconds: 0), "nobody has asked");
+        await pool.RefusedAsync(new GuestWork.Backup("c4", Since: "c2"), "was lost or never existed");
+        await pool.RefusedAsync(new GuestWork.Backup("c4", IdleSeconds: 0), "no client has polled");
         var served = await pool.SpmAsync<TaskReply>("volume backup db --serve --checkpoint c4");
         var (export, moment, copy) = (served.Guest!.Exports![0], guest.Writes, pool.Cluster.Run.At("pulled"));
         await guest.WritesOnAsync(50);

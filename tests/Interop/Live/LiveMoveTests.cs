@@ -21,7 +21,7 @@ public sealed class LiveMoveTests
 
         // Another machine: its QEMU ends, and the guest runs on where it is.
         var wrong = await guest.BootAsync([await pool.Nodes[0].Client.PrepareMigrationAsync("db")], "-incoming", "defer", "-m", "64");
-        await pool.RefusedAsync($"guest migrate --qmp {wrong} --via {LivePool.FreeAddress()}", "stays on its former host");
+        await pool.RefusedAsync($"guest migrate --qmp {wrong} --via {LivePool.FreeAddress()}", "stays on the source host");
         Assert.Empty(await pool.Nodes[0].Client.GuestsAsync());
         Assert.Empty((await pool.Nodes[0].Client.StatusAsync()).Active);
 
@@ -79,7 +79,7 @@ public sealed class LiveMoveTests
         await block.Guest.StartAsync(block.Host);
 
         var dying = block.Guest.Relay.At("human-monitor-command", isRun: true, block.Guest.KillAsync);
-        await block.RefusedAsync(new GuestWork.Move(files.Host.Url), "taken back");
+        await block.RefusedAsync(new GuestWork.Move(files.Host.Url), "rolled back");
         await dying;
         Assert.Empty(await files.Host.Client.AskAsync(new ListVolumesRequest()));
 

@@ -62,13 +62,13 @@ public sealed class LiveSnapshotTests
         await pool.RefusedAsync(new GuestWork.Snapshot("s1"), "already has a snapshot 's1'");
         await pool.RefusedAsync(new GuestWork.Snapshot("a@b"), "without '/' or '@'");
         await pool.RefusedAsync(new GuestWork.Snapshot("s2", "must"), "no guest agent");
-        await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Disks = ["db", first.Result!.Volume] }, "named twice");
+        await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Disks = ["db", first.Result!.Volume] }, "specified twice");
         await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Disks = ["db@s1"] }, "it is the parent");
         await pool.RefusedAsync(new GuestWork.Merge("none"), "has no snapshot 'none'");
         await pool.RefusedAsync(new GuestWork.Merge { Disks = ["db@empty"] }, "is a template");
         await pool.RefusedAsync(new GuestWork.Resize(1 << 20), "cannot be shrunk");
         await node.ActivateAsync("db@s1", readOnly: true);
-        await pool.RefusedAsync(new GuestWork.Merge("s1"), "would see the merge");
+        await pool.RefusedAsync(new GuestWork.Merge("s1"), "would be affected by the merge");
         await node.DeactivateAsync("db@s1");
         await pool.SettledAsync();
 
@@ -88,7 +88,7 @@ public sealed class LiveSnapshotTests
         await pool.Guest.AskAsync("blockdev-snapshot-sync", new { NodeName = top, SnapshotFile = pool.Cluster.Run.At("foreign"), SnapshotNodeName = "foreign" });
         await pool.RefusedAsync(new GuestWork.Snapshot("s2"), "differs from the pool's");
         await pool.Guest.KillAsync();
-        await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Guest = "vm" }, "nothing answers QMP");
+        await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Guest = "vm" }, "no QMP response");
 
         await node.DeactivateAsync("db");
         await pool.RefusedAsync("snapshot revert db empty", "Give --yes");
@@ -111,7 +111,7 @@ public sealed class LiveSnapshotTests
         await pool.Guest.FillAsync();
 
         var merge = await pool.UntilAsync(await pool.BeginAsync(new GuestWork.Merge("s1")), task => task.Guest!.Waits is not null);
-        Assert.Contains("no space", merge.Guest!.Waits);
+        Assert.Contains("out of space", merge.Guest!.Waits);
         await pool.Guest.WritesOnAsync();
         await node.AskAsync(new DeleteVolumeRequest($"{filler}"));
         Assert.Equal("done", (await pool.UntilAsync(merge)).State);

@@ -59,8 +59,10 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
             (await machine.TypeAsync("spm host handover")).Succeeded();
         }
         // From elsewhere nobody is answered without a token, root or not.
-        (await hosta.TypeAsync($"spm volume list --url http://{Two}:7400")).Refused("a program on another machine may not ask this node without a token");
-        (await hostb.TypeAsync($"spm volume delete db --url http://{One}:7400")).Refused("a program on another machine may not ask this node without a token");
+        (await hosta.TypeAsync($"spm volume list --url http://{Two}:7400")).Refused(
+            "a program on another machine may not access this node without a token");
+        (await hostb.TypeAsync($"spm volume delete db --url http://{One}:7400")).Refused(
+            "a program on another machine may not access this node without a token");
 
         // With one everything goes over TLS, whichever node is the SPM; also a disk, which is larger than a request may be.
         Assert.All((await hosta.TypeAsync("spm host list --json")).Succeeded().Json.EnumerateArray(), host => Assert.Equal("only", host.GetProperty("tls").GetString()));
@@ -86,7 +88,8 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
         await hostb.StartNodeAsync($"spm node --lun {lun.Path} --host-id 2");
         await Task.WhenAll(hosta.SaysAsync("WARNING: 'hostb' (host id 2) is another machine"), hostb.SaysAsync("WARNING: 'hosta' (host id 1) is another machine"));
         Assert.Contains("--listen ADDRESS:7400", (await hosta.TypeAsync("spm status")).Succeeded().Output, StringComparison.Ordinal);
-        Assert.Contains("gets no space for its guests", (await hostb.TypeAsync("spm status")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("cannot get space for its guests", (await hostb.TypeAsync("spm status")).Succeeded().Output,
+            StringComparison.Ordinal);
         (await hostb.TypeAsync($"spm volume create --size 1G {Local}")).Refused("the SPM, 'hosta' (host id 1)", "--listen ADDRESS:7400");
         (await hostb.TypeAsync($"spm volume activate db {Local}")).Succeeded();
         (await hostb.TypeAsync($"spm volume extend db 512M {Local}")).Refused("the SPM, 'hosta' (host id 1)", "--listen ADDRESS:7400");

@@ -29,9 +29,9 @@ public sealed class NodeEventsTests
             await NodeCluster.WaitAsync("the third SPM in the history", async () => (await LastAsync(node, "led")).HostId == third.HostId);
             var told = (await node.Client.AskAsync(new EventsRequest(Kind: "took-over-from"))).OrderBy(one => one.Time).TakeLast(2).Select(one => one.Text).ToList();
             Assert.Contains($"'host{first.HostId}' (host id {first.HostId})", told[0]);
-            Assert.EndsWith("gave the role back: a walk", told[0]);
+            Assert.EndsWith("released the role: a walk", told[0]);
             Assert.Contains($"'host{second.HostId}' (host id {second.HostId})", told[1]);
-            Assert.Contains("ended without giving the role back", told[1]);
+            Assert.Contains("stopped without releasing the role", told[1]);
         }
 
         var offline = await cluster.SpmAsync("events", "--lun", cluster.Lun, "--kind", "led", "--json");

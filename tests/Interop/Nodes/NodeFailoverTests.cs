@@ -36,7 +36,7 @@ public sealed class NodeFailoverTests
         await asking.StopAsync();
 
         NodeCluster.Report($"SIGTERM to a new SPM that everybody knows: {took.TotalMilliseconds:0} ms; longest answer around it {asking.Longest.TotalMilliseconds:0} ms");
-        Assert.Contains("gave the role back", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
+        Assert.Contains("released the role", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
         Assert.True((await next.Client.StatusAsync()).Epoch > epoch);
         Assert.Equal(0, leader.Process.ExitCode);
         // Every request that was refused during the hand-over was asked again and granted: the sizes are without a gap.
@@ -71,7 +71,7 @@ public sealed class NodeFailoverTests
         NodeCluster.Report($"SIGKILL to the next durable extend: {took.TotalSeconds:0.00} s of at most {NodeCluster.FailoverBound.TotalSeconds} s");
         Assert.True(took >= TimeSpan.FromSeconds(5), $"another SPM after {took}, before the dead one's lease could expire");
         var next = await NodeCluster.LeaderAsync(others);
-        Assert.Contains("ended without giving the role back", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
+        Assert.Contains("stopped without releasing the role", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
 
         await Task.WhenAll(others.Select(node => node.EndAsync()));
         using var lvm = LvmTool.Attach(cluster.Lun);

@@ -143,7 +143,7 @@ public sealed class NodeGuestTests
         Assert.Empty(await node.Client.GuestsAsync());
         var unknown = await cluster.SpmAsync("guest", "forget", "g1", "--url", node.Url);
         Assert.Equal(1, unknown.ExitCode);
-        Assert.Contains("no guest 'g1' is watched here", unknown.Errors, StringComparison.Ordinal);
+        Assert.Contains("guest 'g1' is not watched by this node", unknown.Errors, StringComparison.Ordinal);
         await disk.DisposeAsync();
         await qemu.QuitAsync(TestContext.Current.CancellationToken);
     }

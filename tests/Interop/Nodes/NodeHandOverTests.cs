@@ -44,7 +44,7 @@ public sealed class NodeHandOverTests
         NodeCluster.Report($"hand-over, last answer of the old SPM to the first of the new one, ms: p50 {gaps[5]:0} max {gaps[^1]:0}; as the old SPM saw it: p50 {told.Order().ElementAt(5):0} max {told.Max():0}; {asking.Refused} requests refused and asked again");
         // No successor waited for a lease to expire.
         await NodeCluster.WaitAsync("ten takeovers are in the event log", async () => (await nodes[0].TakeoversAsync()).Count >= 10);
-        Assert.All(await nodes[0].TakeoversAsync(), why => Assert.Contains("gave the role back", why, StringComparison.Ordinal));
+        Assert.All(await nodes[0].TakeoversAsync(), why => Assert.Contains("released the role", why, StringComparison.Ordinal));
         var seen = await nodes[0].Client.AskAsync(new GetVolumeRequest($"{volume}"));
         Assert.True(seen.AllocatedBytes >= asking.LargestBytes, $"{seen.AllocatedBytes} < {asking.LargestBytes}");
     }

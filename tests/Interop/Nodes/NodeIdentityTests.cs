@@ -28,7 +28,7 @@ public sealed class NodeIdentityTests
         Assert.All(tries, refused => Assert.Equal(1, refused.ExitCode));
         Assert.Contains("host id 1", tries[0].Errors, StringComparison.Ordinal);
         Assert.Contains("give this node another host id", tries[0].Errors, StringComparison.Ordinal);
-        Assert.Contains("waiting until it has ended, 8 s at most", tries[0].Errors, StringComparison.Ordinal);
+        Assert.Contains("waiting up to 8 s for it to exit", tries[0].Errors, StringComparison.Ordinal);
         Assert.Contains("host id 1", tries[1].Errors, StringComparison.Ordinal);
         Assert.Contains("the name 'host1' is used by host id 1", tries[2].Errors, StringComparison.Ordinal);
         Assert.Contains("another node runs with the state directory", tries[3].Errors, StringComparison.Ordinal);

@@ -32,7 +32,7 @@ public sealed partial class NodeMessagesTests
         NodeCluster.Report($"SIGKILL to the next extend by message: {killed.Elapsed.TotalSeconds:0.00} s of at most {NodeCluster.FailoverBound.TotalSeconds} s");
         // Whichever of the two leads, the other one's extends go to it.
         var next = await NodeCluster.LeaderAsync([asking, other]);
-        Assert.Contains("ended without giving the role back", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
+        Assert.Contains("stopped without releasing the role", await next.TakeoverFromAsync(leader), StringComparison.Ordinal);
         if (next == asking)
         {
             await NodeCluster.HandOverAsync(next.Client);
@@ -62,7 +62,7 @@ public sealed partial class NodeMessagesTests
             await NodeCluster.HandOverAsync(leader.Client);
             leader = await NodeCluster.LeaderAsync([asking]);
         }
-        Assert.DoesNotContain("messages between hosts", nodes[1].Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("host messaging", nodes[1].Log, StringComparison.Ordinal);
     }
 
     /// <summary>Every node reaches every other by message.</summary>
@@ -71,7 +71,8 @@ public sealed partial class NodeMessagesTests
         foreach (var node in nodes)
         {
             // Hosts write how many others they reach; who reaches nobody yet misses nobody either.
-            if (!node.Log.Contains("messages between hosts at", StringComparison.Ordinal) || await ReadAsync(node, "spm_peers_reached") != nodes.Length - 1)
+            if (!node.Log.Contains("host messaging at", StringComparison.Ordinal)
+                || await ReadAsync(node, "spm_peers_reached") != nodes.Length - 1)
             {
                 return false;
             }

@@ -17,7 +17,7 @@ public sealed class NodeSignalTests
         node.Thaw();
         await node.Process.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Hang.Limit);
         await node.SaysAsync("(SIGHUP)");
-        await node.SaysAsync("host id given back");
+        await node.SaysAsync("host id released");
         Assert.Equal(0, node.Process.ExitCode);
     }
 

@@ -53,8 +53,8 @@ public sealed class NodeStorageErrorTests
             return metrics.Contains("spm_guests_on_storage_error 0", StringComparison.Ordinal)
                 && metrics.Contains("spm_guest_resumes_total{reason=\"storage\"} 1", StringComparison.Ordinal);
         });
-        await node.SaysAsync("guest 'g1' stands on a storage error; its resume behavior is leave_paused");
-        await node.SaysAsync("guest 'g1' stands on no storage error any more: running");
+        await node.SaysAsync("guest 'g1' is paused on a storage error; its resume behavior is leave_paused");
+        await node.SaysAsync("guest 'g1' is no longer paused on a storage error: running");
 
         async Task WatchAsync(string behavior)
         {

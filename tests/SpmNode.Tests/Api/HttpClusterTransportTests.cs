@@ -53,7 +53,7 @@ public sealed class HttpClusterTransportTests : ClusterTransportContract, IAsync
             await using var client = new NodeClient($"{(withToken ? "https" : "http")}://{listener.LocalEndPoint}", TimeSpan.FromMinutes(5), withToken ? new TokenConnection([]) : null);
             var refused = await Assert.ThrowsAsync<Refusal>(client.StatusAsync);
             Assert.Equal((RefusalCode.Unavailable, true), (refused.Code, refused.NeverSent));
-            Assert.Contains("took no connection within 2 s", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("did not accept a connection within 2 s", refused.Message, StringComparison.Ordinal);
         }
         finally
         {

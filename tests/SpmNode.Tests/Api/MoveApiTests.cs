@@ -240,7 +240,7 @@ public sealed class MoveApiTests
             () => client.AskAsync(new ArrivalRequest(from, volume, pools.There.Ids.Next()), new Told(_ => { }), Stop))).Message;
         Assert.Contains("is not the address of a node", await RefusedAsync("nowhere"));
         Assert.Contains("source and target are the same domain", await RefusedAsync(pools.There.Url));
-        Assert.Contains("what moves", await RefusedAsync(pools.Here.Url, ""));
+        Assert.Contains("the request is incomplete", await RefusedAsync(pools.Here.Url, ""));
         Assert.Contains("no volume of that name is being moved", await RefusedAsync(pools.Here.Url, "nothing"));
         await pools.CheckStayedAsync();
     }

@@ -52,7 +52,7 @@ public sealed class PatternDataTests
         Assert.Equal(0, pattern.FirstWrong(0, cell));
         Assert.Equal("zeros", pattern.Describe(cell));
         pattern.Fill(123 * 16, cell);
-        Assert.Equal("what belongs at offset 1968", pattern.Describe(cell));
+        Assert.Equal("the data for offset 1968", pattern.Describe(cell));
     }
 
     [Theory]

@@ -106,7 +106,7 @@ public sealed class EventsAskedTests
         Ask(Refusal.NoSpace("the pool is full."));
         Ask(Refusal.NoSpace("the pool is full."));
         Ask(Refusal.NotFound("there is no such volume."));
-        Assert.Equal(["volume v did not get its space: the pool is full."], noted.Events.Select(one => one.Text));
+        Assert.Equal(["volume v was not extended: the pool is full."], noted.Events.Select(one => one.Text));
         clock.Pass(TimeSpan.FromMinutes(11));
         Ask(Refusal.NoSpace("the pool is full."));
 

@@ -20,12 +20,13 @@ public sealed class GrowthRefusalsTests
         refusals.Note(Two, Refusal.Unavailable("the SPM is silent for 5 s"));
         refusals.Note(Three, Refusal.Conflict("it is read-only"));
         Assert.Equal(
-            ["2 volumes of this host need space and do not get it: the SPM is silent for 5 s", $"volume {Three} needs space and does not get it: it is read-only"],
+            ["2 volumes on this host need space but cannot be extended: the SPM is silent for 5 s",
+                $"volume {Three} needs space but cannot be extended: it is read-only"],
             refusals.Warnings());
 
         refusals.Note(Three, null);
         clock.Pass(TimeSpan.FromSeconds(29.5));
-        Assert.Equal([$"volume {Two} needs space and does not get it: the SPM is silent for 5 s"], refusals.Warnings());
+        Assert.Equal([$"volume {Two} needs space but cannot be extended: the SPM is silent for 5 s"], refusals.Warnings());
         clock.Pass(TimeSpan.FromSeconds(1));
         Assert.Empty(refusals.Warnings());
     }

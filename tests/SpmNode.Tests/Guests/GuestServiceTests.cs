@@ -30,11 +30,11 @@ public sealed class GuestServiceTests
     }
 
     [Theory]
-    [InlineData("resume", null, "is no resume behavior")]
+    [InlineData("resume", null, "is not a resume behavior")]
     [InlineData("kill", 1.0, "10 to 86400")]
     [InlineData("kill", 1e9, "10 to 86400")]
     [InlineData("kill", double.NaN, "10 to 86400")]
-    [InlineData("auto_resume", 80.0, "for the resume behavior 'kill' only")]
+    [InlineData("auto_resume", 80.0, "only to the resume behavior 'kill'")]
     public async Task A_policy_that_is_none_is_refused_and_nothing_is_watched(string behavior, double? killAfter, string why)
     {
         var guests = await ServiceAsync();
@@ -73,9 +73,11 @@ public sealed class GuestServiceTests
         var log = new ListLogger();
         var guests = await ServiceAsync(roll, log);
         guests.Restore();
-        Assert.Contains("who was watched before is not known, have each guest watched again: no disk", Assert.Single(log), StringComparison.Ordinal);
+        Assert.Contains("the list of watched guests cannot be read; watch each guest again: no disk", Assert.Single(log),
+            StringComparison.Ordinal);
         guests.Watch(new WatchGuestRequest("/run/a.qmp", null));
-        Assert.Contains(log, line => line.StartsWith("a node that starts again will not know who is watched", StringComparison.Ordinal));
+        Assert.Contains(log, line => line.StartsWith("the list of watched guests will not survive a restart of the node",
+            StringComparison.Ordinal));
         Assert.Single(guests.Guests());
         await guests.StopAsync();
     }
@@ -88,7 +90,7 @@ public sealed class GuestServiceTests
     {
         var guests = await ServiceAsync();
         var refusal = Assert.Throws<Refusal>(() => guests.Watch(new WatchGuestRequest("/run/.qmp", name)));
-        Assert.Contains("cannot be a guest's name", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("is not a valid guest name", refusal.Message, StringComparison.Ordinal);
         Assert.Empty(guests.Guests());
     }
 
@@ -99,7 +101,7 @@ public sealed class GuestServiceTests
         var guests = await ServiceAsync(transport: new DisklessGuest());
         var guest = await guests.WatchAsync(new WatchGuestRequest("/run/a.qmp", null));
         Assert.Equal("running", guest.State);
-        Assert.Contains("watch it at the node of its own host", guest.Why, StringComparison.Ordinal);
+        Assert.Contains("watch it from the node on its own host", guest.Why, StringComparison.Ordinal);
         await guests.StopAsync();
     }
 

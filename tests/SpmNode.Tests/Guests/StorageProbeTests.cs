@@ -49,7 +49,7 @@ public sealed class StorageProbeTests
         await host.Maps.SetAsync(host.Activator.Find(volume)!.Slot, ActivationMode.Inactive, host.Membership.Generation);
         Assert.Contains("not marked as active for writing", await WhyAsync(host, volume), StringComparison.Ordinal);
         await host.Activator.DropUnmarkedAsync();
-        Assert.Contains("not active on this host any more", await WhyAsync(host, volume), StringComparison.Ordinal);
+        Assert.Contains("no longer active on this host", await WhyAsync(host, volume), StringComparison.Ordinal);
     }
 
     /// R11: what stands there cannot be believed, so it does not say that the volume is ours either.
@@ -66,7 +66,7 @@ public sealed class StorageProbeTests
     {
         var (host, volume) = await ActiveAsync();
         host.Pass(TimeSpan.FromSeconds(9));
-        Assert.Contains("does not hold its host id", await WhyAsync(host, volume), StringComparison.Ordinal);
+        Assert.Contains("does not currently hold its host id", await WhyAsync(host, volume), StringComparison.Ordinal);
     }
 
     /// R12: the storage answered, but so late that the deadline passed meanwhile.
@@ -79,7 +79,7 @@ public sealed class StorageProbeTests
             host.Lun.BeforeRead = null;
             host.Pass(TimeSpan.FromSeconds(9));
         };
-        Assert.Contains("does not hold its host id", await WhyAsync(host, volume), StringComparison.Ordinal);
+        Assert.Contains("does not currently hold its host id", await WhyAsync(host, volume), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,7 +87,7 @@ public sealed class StorageProbeTests
     {
         var (host, volume) = await ActiveAsync(readOnly: true);
         Assert.Contains("not marked as active for writing", await WhyAsync(host, volume), StringComparison.Ordinal);
-        Assert.Contains("not active on this host any more", await WhyAsync(host, Guid.NewGuid()), StringComparison.Ordinal);
+        Assert.Contains("no longer active on this host", await WhyAsync(host, Guid.NewGuid()), StringComparison.Ordinal);
         var elsewhere = await host.Probe.ProbeAsync(new VolumeKey(Guid.NewGuid(), volume), CancellationToken.None);
         Assert.IsType<StorageVerdict.Broken>(elsewhere);
     }

@@ -37,7 +37,9 @@ public sealed class HookFolderTests
         var path = hooks.Add("before/10-no", "echo 'the replica' >&2; echo 'is full' >&2; exit 3");
         hooks.Add("before/20-next", "note next");
         var refused = await Assert.ThrowsAsync<Refusal>(() => hooks.Runner.BeforeAsync(Change, Stop));
-        Assert.Equal((RefusalCode.Conflict, $"resize was not done, and nothing was changed: the hook {path} says: the replica is full"), (refused.Code, refused.Message));
+        Assert.Equal(
+            (RefusalCode.Conflict, $"resize was not performed, and nothing was changed: the hook {path} reported: the replica is full"),
+            (refused.Code, refused.Message));
         Assert.Empty(hooks.Noted);
     }
 
@@ -48,7 +50,8 @@ public sealed class HookFolderTests
         var path = hooks.Add("after/10-no", "exit 3");
         hooks.Add("after/20-next", "note next");
         await hooks.Runner.AfterAsync(Change);
-        Assert.Equal($"resize of volume-uuid was done, but the hook {path} ended with 3, and did not say why.", Assert.Single(hooks.Warnings));
+        Assert.Equal($"resize of volume-uuid completed, but the hook {path} exited with 3 and gave no reason.",
+            Assert.Single(hooks.Warnings));
         Assert.Equal(["next"], hooks.Noted);
     }
 
@@ -70,7 +73,8 @@ public sealed class HookFolderTests
         clock.Pass(HookProcess.Limit);
 
         var refused = await Assert.ThrowsAsync<Refusal>(() => running);
-        Assert.StartsWith($"resize was not done, and nothing was changed: the hook {path} did not end within 60 s, and was killed", refused.Message);
+        Assert.StartsWith($"resize was not performed, and nothing was changed: the hook {path} did not exit within 60 s and was killed",
+            refused.Message);
         Assert.Equal("", await open.ReadToEndAsync(Stop));
         Assert.Empty(hooks.Noted);
     }
@@ -92,7 +96,7 @@ public sealed class HookFolderTests
         hooks.Add("before/10-good", "note ran");
         var path = hooks.Add("after/10-open", "note ran", UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.GroupWrite);
         var refused = await Assert.ThrowsAsync<Refusal>(() => hooks.Runner.BeforeAsync(Change, Stop));
-        Assert.Contains($"others may write {path}: 'chmod go-w {path}'", refused.Message);
+        Assert.Contains($"{path} is writable by others: 'chmod go-w {path}'", refused.Message);
         Assert.Empty(hooks.Noted);
         Tool.Run("chmod", "go-w", path);
         await hooks.Runner.BeforeAsync(Change, Stop);
@@ -104,7 +108,8 @@ public sealed class HookFolderTests
         File.SetUnixFileMode($"{hooks.Folder}/before", (UnixFileMode)0b111_000_000);
         var foreign = new HookFolder(hooks.Warnings.Add, TimeProvider.System, hooks.Folder, Native.geteuid() + 1);
         refused = await Assert.ThrowsAsync<Refusal>(() => foreign.BeforeAsync(Change, Stop));
-        Assert.Contains($"{hooks.Folder} belongs to user {Native.geteuid()}: 'chown {Native.geteuid() + 1} {hooks.Folder}'", refused.Message);
+        Assert.Contains($"{hooks.Folder} is owned by user {Native.geteuid()}: 'chown {Native.geteuid() + 1} {hooks.Folder}'",
+            refused.Message);
         Assert.Equal(["ran"], hooks.Noted);
     }
 }

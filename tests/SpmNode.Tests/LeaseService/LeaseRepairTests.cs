@@ -44,7 +44,7 @@ public class LeaseRepairTests
         await PassAsync(clock, watching, 3);
         await HoldHostIdAsync(domain, Voter, 6);
         await PassAsync(clock, watching, 3);
-        Assert.Contains("lives", (await Assert.ThrowsAsync<Refusal>(() => watching)).Message);
+        Assert.Contains("is alive", (await Assert.ThrowsAsync<Refusal>(() => watching)).Message);
         Assert.Single(await repair.FindAsync());
 
         // No record of ours: 8 T and a minute for its watchdog.
@@ -80,7 +80,8 @@ public class LeaseRepairTests
         await DamageAsync(domain, domain.Geometry.VoteOffset(Voter));
         var faults = await repair.FindAsync();
         await DamageAsync(domain, domain.Geometry.VoteOffset(Voter), at: 300);
-        Assert.Contains("changed meanwhile", (await Assert.ThrowsAsync<Refusal>(() => repair.WriteAsync(faults, false, Self, () => true, CancellationToken.None))).Message);
+        Assert.Contains("changed in the meantime", (await Assert.ThrowsAsync<Refusal>(() => repair.WriteAsync(faults, false, Self,
+            () => true, CancellationToken.None))).Message);
         await Assert.ThrowsAsync<Refusal>(async () => await repair.WriteAsync(await repair.FindAsync(), false, Self, () => false, CancellationToken.None));
         Assert.Single(await repair.FindAsync());
         await ResourceFormat.InitialiseAsync(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, "another domain", "SDM");

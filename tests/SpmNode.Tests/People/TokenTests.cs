@@ -106,7 +106,8 @@ public sealed class TokenTests
         await using var between = await TestPeople.StartAsync();
         between.Node.Trusted = people.Authority.Reply;
         await using var client = TokenClient.Of(between.Url, await people.GiveAsync("Ann", "admin"), null, null, isStrange: false, "x");
-        Assert.Contains("has not proven", (await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
+        Assert.Contains("did not authenticate",
+            (await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         Assert.All(between.Node.Asked, asked => Assert.IsType<AuthorityRequest>(asked));
     }
 

@@ -13,7 +13,8 @@ public sealed class FormerTermTests
     public void Of_one_that_died_it_is_told_how_long_it_was_silent()
     {
         var told = FormerTerm.Describe(Dead, "'b' (host id 2)", TimeSpan.FromSeconds(8.26), null)!;
-        Assert.Equal("'b' (host id 2), SPM with epoch 5, ended without giving the role back; it was last seen alive 8.3 s before", told.Text);
+        Assert.Equal("'b' (host id 2), SPM with epoch 5, stopped without releasing the role; it was last seen alive 8.3 s earlier",
+            told.Text);
         Assert.Equal((EventKind.TookOver, 5ul, 8.3), (told.Kind, told.Epoch, told.Seconds));
     }
 
@@ -23,9 +24,9 @@ public sealed class FormerTermTests
         var notice = new HandOverNotice(HandOverStage.Prepare, 2, 5, 1, "this host is in maintenance");
         string Told(HandOverNotice? heard) => FormerTerm.Describe(Released, "b", TimeSpan.FromSeconds(1), heard)!.Text;
 
-        Assert.Equal("b, SPM with epoch 5, gave the role back: this host is in maintenance", Told(notice));
-        Assert.Equal("b, SPM with epoch 5, gave the role back", Told(notice with { Epoch = 4 }));
-        Assert.Equal("b, SPM with epoch 5, gave the role back", Told(null));
+        Assert.Equal("b, SPM with epoch 5, released the role: this host is in maintenance", Told(notice));
+        Assert.Equal("b, SPM with epoch 5, released the role", Told(notice with { Epoch = 4 }));
+        Assert.Equal("b, SPM with epoch 5, released the role", Told(null));
     }
 
     [Fact]

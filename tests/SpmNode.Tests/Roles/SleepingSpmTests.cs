@@ -32,7 +32,7 @@ public sealed class SleepingSpmTests : IAsyncDisposable
             await UntilAsync(role.NextLook);
         }
         Assert.True((await member.SpmLease!.PeekAsync()).IsFree);
-        Assert.Equal("its machine goes to sleep", (await role.HearAsync(new HandOverNotice(HandOverStage.Prepare, 2, 9, 1))).Why);
+        Assert.Equal("its machine is going to sleep", (await role.HearAsync(new HandOverNotice(HandOverStage.Prepare, 2, 9, 1))).Why);
         gate.Open();
         await UntilAsync(() => role.Term is not null);
     }

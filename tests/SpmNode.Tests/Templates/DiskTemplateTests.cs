@@ -57,7 +57,7 @@ public sealed class DiskTemplateTests
         var address = served.Url.Replace("http", "spm") + "/v";
 
         var refusal = await Assert.ThrowsAsync<Refusal>(() => folder.CopyAsync(address, ""));
-        Assert.Contains($"{address} cannot be read: there is no SPM", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"{address} cannot be read: there is currently no SPM", refusal.Message, StringComparison.Ordinal);
 
         node.LeaderUrl = served.Url;
         Assert.Equal(disks.Disk.Bytes, await File.ReadAllBytesAsync(await folder.CopyAsync(address, "")));

@@ -78,10 +78,10 @@ public sealed class SchemeProgramTests
     }
 
     [Theory]
-    [InlineData("chmod 775 $1/schemes", "others may write it")]
-    [InlineData("chmod 757 $1/schemes/my+disks", "others may write it")]
-    [InlineData("chown 1 $1/schemes/my+disks", "it belongs to user 1")]
-    [InlineData("chown 1 $1/schemes", "it belongs to user 1")]
+    [InlineData("chmod 775 $1/schemes", "it is writable by others")]
+    [InlineData("chmod 757 $1/schemes/my+disks", "it is writable by others")]
+    [InlineData("chown 1 $1/schemes/my+disks", "it is owned by user 1")]
+    [InlineData("chown 1 $1/schemes", "it is owned by user 1")]
     [InlineData("mv $1/schemes/my+disks $1/x; ln -s $1/x $1/schemes/my+disks", "it is a link")]
     [InlineData("chmod 644 $1/schemes/my+disks", "is not executable")]
     public async Task A_program_that_somebody_else_could_have_written_is_not_run(string spoil, string why)

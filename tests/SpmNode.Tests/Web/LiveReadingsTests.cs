@@ -79,7 +79,8 @@ public sealed class LiveReadingsTests
         using var looking = readings.Look();
         await AllWaitAsync();
         clock.Pass(TimeSpan.FromSeconds(1));
-        await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains("cannot show the volumes as they are now: the LUN does not answer", StringComparison.Ordinal));
+        await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains(
+            "cannot show the current state of the volumes: the LUN does not answer", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -93,7 +94,8 @@ public sealed class LiveReadingsTests
         // This node, the SPM and the others wait for the next time.
         await AsyncWait.UntilAsync(() => clock.Timers == 3);
         clock.Pass(TimeSpan.FromSeconds(1));
-        await AsyncWait.UntilAsync(() => silent.Rows.Since(0).Text is { } text && text.Contains("cannot show the hosts as they are now: the LUN has not answered for 3 s", StringComparison.Ordinal)
+        await AsyncWait.UntilAsync(() => silent.Rows.Since(0).Text is { } text && text.Contains(
+            "cannot show the current state of the hosts: the LUN has not responded for 3 s", StringComparison.Ordinal)
             && text.Contains("1/db", StringComparison.Ordinal));
     }
 

@@ -36,7 +36,7 @@ sealed class PagePool : IOtherHosts
     public List<PoolEvent> Events { get; } =
     [
         Event(1, -7200, "led", "'hosta' is the SPM, epoch 7", "hosta"), Event(2, -3100, "operator", "volume create 'wiki'", "hosta", "'alice' at 192.0.2.40"),
-        Event(3, -640, "extend-waited", "volume db got its space after 7.61 s: no SPM answered before", "hostb"),
+        Event(3, -640, "extend-waited", "volume db was extended after 7.61 s: no SPM responded until then", "hostb"),
     ];
 
     public ScriptedTasks Tasks { get; } = new();

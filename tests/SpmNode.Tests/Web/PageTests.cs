@@ -22,7 +22,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Hosts[1].Warnings.Add(new("note", "no watchdog: a write may land late"));
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("Guest web-1 stands still");
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("Guest web-1 is paused");
         await Expect(page.Locator("#warnings li").First).ToContainTextAsync("Urgentmpatha: 4 of 4 paths failed (sdb, sdc)hostb");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteno watchdog");
         await Expect(page.Locator("#guests tbody tr")).ToHaveTextAsync("web-1storage errorhostca write failed");
@@ -95,7 +95,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var page = await chromium.OpenAsync(people.Https);
         await page.GetByLabel("Token").FillAsync("spm1.wrong");
         await page.Keyboard.PressAsync("Enter");
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("this token gives no access");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("this token is not valid");
         await page.GetByLabel("Token").FillAsync(await people.GiveAsync("Ann", "viewer"));
         await page.Keyboard.PressAsync("Enter");
         await Expect(page.Locator("#who")).ToHaveTextAsync("Ann, viewer");

@@ -32,7 +32,7 @@ sealed class FastBtrfs : IFastDisk
     {
         await HostTool.RunAsync("mount", "umount", Folder);
         var (code, _, complaint) = await HostTool.AskAsync("btrfs-progs", "btrfs", "check", "--readonly", disk.Path);
-        return new VerifiedFact("btrfs check", code == 0 ? "the file system has no fault" : complaint.Trim(), code == 0);
+        return new VerifiedFact("btrfs check", code == 0 ? "the file system has no errors" : complaint.Trim(), code == 0);
     }
 
     /// <remarks>Its mount goes with the process' own mounts.</remarks>

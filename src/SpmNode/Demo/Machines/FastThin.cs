@@ -67,7 +67,7 @@ sealed class FastThin : IFastDisk
         await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "reserve_metadata_snap");
         var (code, _, complaint) = await HostTool.AskAsync("thin-provisioning-tools", "thin_check", "-q", "-m", $"/dev/mapper/{map}_tmeta");
         await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "release_metadata_snap");
-        return new VerifiedFact("thin_check", code == 0 ? "the pool has no fault" : complaint.Trim(), code == 0);
+        return new VerifiedFact("thin_check", code == 0 ? "the pool has no errors" : complaint.Trim(), code == 0);
     }
 
     public async ValueTask DisposeAsync()

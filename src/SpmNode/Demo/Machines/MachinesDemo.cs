@@ -20,11 +20,12 @@ static class MachinesDemo
     {
         if (options.Lun is { } given)
         {
-            throw Refusal.Invalid($"--domain {given} is for the other kinds: this demo makes its disks itself, as files in TMPDIR or in --keep.");
+            throw Refusal.Invalid(
+                $"--domain {given} applies only to the other kinds: this demo creates its own disks, as files in TMPDIR or in --keep.");
         }
         if (Native.geteuid() != 0)
         {
-            throw Refusal.Unavailable("this demo mounts file systems of its own: run it as root.");
+            throw Refusal.Unavailable("this demo mounts its own file systems: run it as root.");
         }
         if (Environment.GetEnvironmentVariable(Inside) is null)
         {
@@ -65,7 +66,7 @@ static class MachinesDemo
 
     static async Task<MachinesSummary> RunAsync(string kind, IDemoView view, RunDirectory run, CancellationToken stop)
     {
-        view.Say("making the shared storage, with a template on it");
+        view.Say("creating the shared storage and a template on it");
         using var shared = await SharedStorage.MakeAsync(Path.Combine(run.Data, "shared.img"), run.At("shared"), SharedBytes);
         var template = $"{shared.Path}/template.qcow2";
         await HostTool.RunAsync("qemu-utils", "qemu-img", "create", "-q", "-f", "qcow2", template, "1G");
@@ -76,7 +77,7 @@ static class MachinesDemo
         await using var fast = await (kind == LocalDomain.Thin ? FastThin.MakeAsync(run, disk) : FastBtrfs.MakeAsync(run, disk));
         var loads = new List<Load>();
 
-        view.Say($"{Machines} machines as everywhere: template and disks on the shared storage");
+        view.Say($"{Machines} machines, conventional layout: template and disks on the shared storage");
         loads.Add(await shared.CountAsync("template, disks and homes", () => OverlaysAsync(shared.Path, shared.Path, template, stop)));
         view.Say("the same with their disks on this host");
         loads.Add(await shared.CountAsync("template and homes", () => OverlaysAsync(shared.Path, fast.Folder, template, stop)));
@@ -84,13 +85,13 @@ static class MachinesDemo
         await using var pool = LocalAccess.Open(fast.Domain);
         await pool.AskAsync(new AddTemplateRequest($"{Guid.NewGuid()}", $"file://{template}", "qcow2", "template"), stop: stop);
         var began = Stopwatch.GetTimestamp();
-        var fetch = await shared.CountAsync("the one fetch", () => pool.AskAsync(new FetchTemplateRequest("template"), stop: stop));
+        var fetch = await shared.CountAsync("the single fetch", () => pool.AskAsync(new FetchTemplateRequest("template"), stop: stop));
         var fetched = Stopwatch.GetElapsedTime(began);
         view.Say($"the template is on this host, after {fetched.TotalSeconds:0.0} s");
         began = Stopwatch.GetTimestamp();
         var machines = await Task.WhenAll(Enumerable.Range(1, Machines).Select(number => pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", $"vm{number}", Parent: "template"), stop: stop)));
         var created = Stopwatch.GetElapsedTime(began);
-        view.Say($"{Machines} machines are there, after {created.TotalSeconds:0.00} s");
+        view.Say($"{Machines} machines created in {created.TotalSeconds:0.00} s");
         var own = (await Task.WhenAll(machines.Select(machine => pool.AskAsync(new GetVolumeRequest(machine.Volume), stop: stop)))).Sum(machine => machine.OwnBytes ?? 0);
         var facts = new List<VerifiedFact> { await fast.SnapshotsAsync(Machines) };
 
@@ -102,8 +103,8 @@ static class MachinesDemo
                 await MachineLoad.RunAsync(number, active.Socket, "raw", Home(shared.Path, number), stop);
             }
         });
-        facts.Add(new VerifiedFact("qemu-io", $"{Machines} machines read what the template has, and what they wrote themselves", true));
-        loads.Add(new Load("homes, and the one fetch", fetch.Requests + local.Requests, fetch.Bytes + local.Bytes));
+        facts.Add(new VerifiedFact("qemu-io", $"{Machines} machines read back the template's data and their own writes", true));
+        loads.Add(new Load("homes, and the single fetch", fetch.Requests + local.Requests, fetch.Bytes + local.Bytes));
         loads.Add(local);
 
         facts.Add(await fast.CheckAsync());

@@ -17,15 +17,16 @@ sealed record MachinesSummary(
 
     public void Print()
     {
-        Output.WriteTable(["", "what", "found by"], Verified.Select(fact => new[] { fact.Ok ? "ok" : "FAILED", fact.What, fact.Tool }));
+        Output.WriteTable(["", "what", "checked by"], Verified.Select(fact => new[] { fact.Ok ? "ok" : "FAILED", fact.What, fact.Tool }));
         Console.Out.WriteLine();
         Output.WriteTable(["on the shared storage", "requests", "", "bytes", ""], Shared.Select(load => new[]
         {
             load.What, $"{load.Requests}", Less(load.Requests, Shared[0].Requests), SizeText.Format(load.Bytes), Less(load.Bytes, Shared[0].Bytes),
         }));
         Console.Out.WriteLine();
-        Console.Out.WriteLine($"{Machines} machines {CreateSeconds:0.00} s after the template was there, which took {FetchSeconds:0.0} s. They took {SizeText.Format(OwnBytes)} of their own.");
-        Console.Out.WriteLine(Held ? "All held." : "NOT all held.");
+        Console.Out.WriteLine($"{Machines} machines created in {CreateSeconds:0.00} s, after {FetchSeconds:0.0} s to fetch the template. "
+            + $"They use {SizeText.Format(OwnBytes)} of their own.");
+        Console.Out.WriteLine(Held ? "All checks passed." : "Some checks FAILED.");
     }
 
     static string Less(long now, long first) => now == first ? "" : $"{100.0 * (first - now) / first:0} % less";

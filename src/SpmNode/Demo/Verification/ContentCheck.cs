@@ -29,7 +29,7 @@ static class ContentCheck
             }
             var wrong = disk is null ? LogTail.Of(run.Log(name + "-back")) : await CompareAsync(disk, pattern, writtenBytes, stop);
             return wrong is null
-                ? new(Tool, $"{name}: {writtenBytes >> 20} MiB read back equal what was written", true)
+                ? new(Tool, $"{name}: {writtenBytes >> 20} MiB read back match what was written", true)
                 : new(Tool, $"{name}: {wrong}", false);
         }
         finally
@@ -65,7 +65,7 @@ static class ContentCheck
         var written = (int)Math.Clamp(writtenBytes - offset, 0, found.Length);
         if (pattern.FirstWrong(offset, found[..written]) is var at && at >= 0)
         {
-            return $"offset {offset + at} does not hold what was written there but {pattern.Describe(found[at..])}";
+            return $"offset {offset + at} does not contain what was written there but {pattern.Describe(found[at..])}";
         }
         var zeros = found[written..].IndexOfAnyExcept((byte)0);
         return zeros < 0 ? null : $"offset {offset + written + zeros} was never written and is not zero";

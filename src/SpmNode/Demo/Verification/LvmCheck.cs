@@ -21,15 +21,15 @@ static class LvmCheck
         var wrong = volumes.SelectMany(volume => Contradictions(report, volume)).ToList();
         if (!report.GroupTags.Contains($"SPM_EPOCH={epoch}"))
         {
-            wrong.Add($"the volume group's tags do not name epoch {epoch}: {string.Join(' ', report.GroupTags)}");
+            wrong.Add($"the volume group's tags do not contain epoch {epoch}: {string.Join(' ', report.GroupTags)}");
         }
         if (report.Complaints.Length > 0)
         {
-            wrong.Add($"it said: {report.Complaints}");
+            wrong.Add($"it reported: {report.Complaints}");
         }
         return wrong.Count > 0
             ? new("lvs", string.Join("; ", wrong), false)
-            : new("lvs", $"sizes and tags of {volumes.Count} volumes and epoch {epoch} are as the pool says", true);
+            : new("lvs", $"sizes and tags of {volumes.Count} volumes and epoch {epoch} match what the pool reports", true);
     }
 
     public static VerifiedFact Missing(string tool) => VerifiedFact.Missing(tool, "lvm2");
@@ -38,12 +38,12 @@ static class LvmCheck
     {
         if (!report.Volumes.TryGetValue(volume.Volume, out var found))
         {
-            yield return $"volume {volume.Volume} is not there";
+            yield return $"volume {volume.Volume} is missing";
             yield break;
         }
         if (found.SizeBytes != volume.AllocatedBytes)
         {
-            yield return $"volume {volume.Volume} has {found.SizeBytes} bytes, the pool says {volume.AllocatedBytes}";
+            yield return $"volume {volume.Volume} has {found.SizeBytes} bytes, the pool reports {volume.AllocatedBytes}";
         }
         string[] expected = [$"IU_{volume.Image}", $"MD_{volume.Slot}", $"PU_{Guid.Empty}"];
         if (!expected.ToHashSet().SetEquals(found.Tags))

@@ -78,7 +78,7 @@ static class SanlockCheck
         const string Tool = "sanlock direct read_leader";
         var fields = Sanlock.Fields(outcome);
         var wrong = expected.Where(pair => fields.GetValueOrDefault(pair.Key) != pair.Value)
-            .Select(pair => $"{pair.Key} is {fields.GetValueOrDefault(pair.Key) ?? "not told"}, not {pair.Value}").ToList();
+            .Select(pair => $"{pair.Key} is {fields.GetValueOrDefault(pair.Key) ?? "missing"}, not {pair.Value}").ToList();
         return outcome.ExitCode == 0 && wrong.Count == 0
             ? new(Tool, $"{what}: owner {expected["owner_id"]} generation {expected["owner_generation"]}"
                 + (expected.TryGetValue("lver", out var version) ? $" version {version}" : ""), true)

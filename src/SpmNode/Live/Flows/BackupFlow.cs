@@ -74,9 +74,9 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsWhole).Select(Checkpoint.Of).OfType<Checkpoint>().OrderBy(one => one.UnixMilliseconds).ToList();
         var called = disk.Top.Alias ?? disk.Top.Name;
         return since is null ? null : whole.FindLast(one => one.Name == since) ?? throw Refusal.NotFound(
-            $"checkpoint '{since}' of disk '{called}' is gone, or was never made. Make a full backup: leave --since out. "
+            $"checkpoint '{since}' of disk '{called}' was lost or never existed. Create a full backup: omit --since. "
             + (whole.Count > 0 ? $"The disk has {string.Join(", ", whole.Select(one => $"'{one.Name}'"))}."
-                : "Checkpoints are lost when QEMU is killed, and by a snapshot or revert while no guest runs."));
+                : "Checkpoints are lost when QEMU is killed, and by a snapshot or revert while no guest is running."));
     }
 
     static IEnumerable<QmpAction> Actions(LiveDisk disk, string scratch, Checkpoint checkpoint, Checkpoint? since)
@@ -99,7 +99,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         if (new FileInfo(socket) is { Exists: true, Length: > 0 })
         {
             // QEMU would remove it. A socket that a killed QEMU left has no length.
-            throw Refusal.Conflict($"{socket} is a file, and the backup's socket would replace it. Move it away.");
+            throw Refusal.Conflict($"{socket} is a file, and the backup's socket would replace it. Move it elsewhere.");
         }
         Work.Keep(Work.Note with { HasStarted = true });
         try
@@ -110,7 +110,8 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         catch (QmpCommandException refused)
         {
             Work.Remember(Work.Note with { HasStarted = false });
-            throw Refusal.Conflict($"{refused.Message}. A QEMU has one NBD server: if another program has started it, name its socket with --socket.");
+            throw Refusal.Conflict(
+                $"{refused.Message}. QEMU has only one NBD server: if another program started it, specify its socket with --socket.");
         }
     }
 
@@ -122,7 +123,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             var isRead = Work.IsFinished;
             if ((await guest.Orders.JobsAsync()).Count(job => IsOurs(job.Id)) < jobs)
             {
-                throw Refusal.Conflict("another program has ended the backup's job in QEMU. What was read is no backup.");
+                throw Refusal.Conflict("another program stopped the backup job in QEMU. The data that was read is not a valid backup.");
             }
             if (isRead)
             {
@@ -132,11 +133,12 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             ran = guest.Watch.State.RunStatus == "io-error" ? ran : Host.Clock.GetTimestamp();
             if (Host.Clock.GetElapsedTime(ran) > LongestPause)
             {
-                throw Refusal.NoSpace("the backup was given up because the guest stands on a storage error. Its scratch volume may have filled the pool.");
+                throw Refusal.NoSpace(
+                    "backup aborted: the guest is paused on a storage error. Its scratch volume may have filled the pool.");
             }
             if (Host.Clock.GetElapsedTime(Work.AskedAt).TotalSeconds > idleSeconds)
             {
-                throw Refusal.Unavailable($"the backup was given up: nobody has asked for it for {idleSeconds:0} s.");
+                throw Refusal.Unavailable($"backup aborted: no client has polled it for {idleSeconds:0} s.");
             }
         }
     }

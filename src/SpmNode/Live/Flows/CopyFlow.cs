@@ -36,7 +36,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         if (Work.Note.Qmp.Length == 0 && await guest.Orders.JobsAsync() is [var unknown, ..])
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' runs the job '{unknown.Id}', which may be this task's. Cancel it.");
+            throw Refusal.Conflict($"guest '{guest.Name}' is running the job '{unknown.Id}', which may belong to this task. Cancel it.");
         }
     }
 
@@ -91,7 +91,9 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 await control.CancelAsync(job);
                 return Slow;
             case "paused" or "standby" when job.IoStatus != "ok":
-                Work.Waits(job.IoStatus == "nospace" ? "the copy has no space. The guest runs on. Make room in the pool, or cancel the task." : "the copy cannot read or write, and is tried again.");
+                Work.Waits(job.IoStatus == "nospace"
+                    ? "the copy is out of space. The guest keeps running. Free up space in the pool, or cancel the task."
+                    : "the copy hit a read or write error and is being retried.");
                 await MakeRoomAsync();
                 guest.Watch.LookNow();
                 await Host.PauseAsync(ResumeAfter);
@@ -187,7 +189,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     OpenImage TargetOf(LiveGuest guest, BlockGraph graph, VolumeInfo marked) => graph.Images.FirstOrDefault(image => IsTarget(guest, image, marked))
-        ?? throw Refusal.Conflict($"the target of the copy is not active for guest '{guest.Name}' any more.");
+        ?? throw Refusal.Conflict($"the target of the copy is no longer active for guest '{guest.Name}'.");
 
     void TellPause() => Work.Told = Work.Told with { PauseMilliseconds = writesWaitSince is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
 }

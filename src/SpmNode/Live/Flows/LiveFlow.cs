@@ -22,7 +22,7 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
         "backup" => new BackupFlow(host, task),
         "move" => new MoveFlow(host, task),
         "migrate" => new MigrationFlow(host, task),
-        var later => throw Refusal.Unsupported($"a later version began this task ({later})."),
+        var later => throw Refusal.Unsupported($"this task was started by a newer version ({later})."),
     };
 
     /// <returns>Null for a mark that no flow ends.</returns>
@@ -61,7 +61,8 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
         if (!await guest.HasBegunAsync(task))
         {
             await guest.Orders.RunAsync("stop");
-            throw Refusal.Conflict($"guest '{guest.Name}' was started again on a volume that is not its disk any more, and has been stopped. End it, and start it with what 'spm volume activate' prints.");
+            throw Refusal.Conflict($"guest '{guest.Name}' was restarted on a volume that is no longer its disk, and has been paused. "
+                + "Terminate it, and start it with the output of 'spm volume activate'.");
         }
         await host.DecideAsync(task, false);
     }
@@ -71,7 +72,8 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
     {
         if (disks.FirstOrDefault(disk => host.Find(disk.Top.Uuid) is { Exclusive: true }) is { } held)
         {
-            throw Refusal.Unsupported($"volume {held.Top.Name} is active with --exclusive, so it can only be resized and backed up while its guest runs.");
+            throw Refusal.Unsupported(
+                $"volume {held.Top.Name} is active with --exclusive, so it can only be resized and backed up while its guest is running.");
         }
     }
 }

@@ -22,8 +22,8 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             merge = merge.SnapshotName is not null || disk.Volumes[depth + 1].Tags.PartOf is not null
                 ? merge with { Pull = true }
                 : throw Refusal.Conflict(
-                    $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash broke a checkpoint in it. "
-                    + "Give --pull, or merge while no guest runs.");
+                    $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in "
+                    + "it. Use --pull, or merge while no guest is running.");
         }
         Work.Keep(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
         await Host.AskSpmAsync(Work, new LiveStep.Join(upper.Uuid, merge.Pull, DeletesSnapshot: merge.SnapshotName is not null));
@@ -33,7 +33,8 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var readers = SnapshotList.Above(target, await Host.Volumes.ReadAsync()).Prepend(target).Select(volume => volume.Uuid).Intersect(await Host.Volumes.DisksAsync());
         if (readers.Except([disk.Top.Uuid]).ToList() is [var reader, ..])
         {
-            throw Refusal.Conflict($"volume {reader} is active here by itself and would see the merge; deactivate it first.");
+            throw Refusal.Conflict(
+                $"volume {reader} is active separately on this host and would be affected by the merge; deactivate it first.");
         }
         // A commit writes the header of the volume above, too.
         foreach (var written in new[] { target, merge.Pull || depth == 0 ? disk.Top : disk.Volumes[depth - 1] }.Where(volume => volume != disk.Top))
@@ -69,13 +70,13 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var chain = (pulls ? null : guest.ChainWith(graph, goes)) ?? guest.ChainWith(graph, stays);
         if (chain is not null && chain.Images.Any(image => guest.VolumeOf(image) is null))
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' has an image in its chain that is not active on this host. End the guest.");
+            throw Refusal.Conflict($"guest '{guest.Name}' has an image in its chain that is not active on this host. Stop the guest.");
         }
         // Of a disk that was unplugged the verdict stands.
         var hasSwitched = chain is null ? await Host.IsDecidedAsync(Work) : guest.ImageIn(chain, goes) is null;
         if (!hasSwitched && Work.Note.HasStarted && !Work.IsCancelled)
         {
-            Work.Failure = Refusal.Unavailable("QEMU's job ended before the merge was complete.");
+            Work.Failure = Refusal.Unavailable("QEMU's job stopped before the merge was complete.");
         }
         await AgreeAsync(guest, upper, hasSwitched);
         if (hasSwitched)
@@ -85,7 +86,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         else if (!pulls && Work.Note.Ending != LiveEnding.Untouched)
         {
-            TellHalfMerged(Work.GivesUp ? "Repeat the command to finish the merge." : "The merge goes on by itself.");
+            TellHalfMerged(Work.GivesUp ? "Repeat the command to finish the merge." : "The merge resumes automatically.");
         }
         if (Work.Note.Job is not null && chain is not null)
         {
@@ -101,7 +102,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     {
         if (!Work.Note.IsDone && pool.Marked is [{ Mark.Kind: LiveKind.Commit }])
         {
-            TellHalfMerged("The merge goes on when a watched guest has the disk again, or when you repeat the command.");
+            TellHalfMerged("The merge resumes when a watched guest uses the disk again, or when you repeat the command.");
         }
         return Task.CompletedTask;
     }
@@ -117,5 +118,6 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
     }
 
-    void TellHalfMerged(string next) => Work.Told = Work.Told with { Remark = $"The disk is whole, and its snapshot is half merged. {next}" };
+    void TellHalfMerged(string next) => Work.Told = Work.Told with { Remark =
+        $"The disk is intact, and its snapshot is partially merged. {next}" };
 }

@@ -33,13 +33,14 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         // Other schemes make QEMU run programs and write files.
         if (!via.StartsWith("tcp:", StringComparison.Ordinal))
         {
-            throw Refusal.Invalid($"'{via}' is not an address for the migration: tcp:HOST:PORT is expected.");
+            throw Refusal.Invalid($"'{via}' is not a migration address: tcp:HOST:PORT is expected.");
         }
         if (await guest.Orders.RunStatusAsync() != "inmigrate")
         {
-            throw Refusal.Conflict($"the QEMU at {guest.Asked.Qmp} does not wait for a migration. Start it with '-incoming defer'.");
+            throw Refusal.Conflict($"the QEMU at {guest.Asked.Qmp} is not waiting for a migration. Start it with '-incoming defer'.");
         }
-        var source = await SourceAsync() ?? throw Refusal.Conflict($"no other host has volume {Disks[0]} active for writing, so no guest can come from there.");
+        var source = await SourceAsync() ?? throw Refusal.Conflict(
+            $"no other host has volume {Disks[0]} active for writing, so there is no guest to migrate.");
         var runs = (await source.AskPeerAsync(new PeerStep.Look(Disks))).Runs;
         // As -S: it runs only when it is told to.
         await guest.Orders.RunAsync("stop");
@@ -50,7 +51,8 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         catch (QmpCommandException refused)
         {
-            throw Refusal.Invalid($"{refused.Message}. --via needs an address of the new host and a free port. The guest runs on, and the new QEMU still waits.");
+            throw Refusal.Invalid($"{refused.Message}. --via needs an address of the new host and a free port. The guest keeps running, "
+                + "and the new QEMU is still waiting.");
         }
         Work.Keep(Work.Note with { HasStarted = true, MustContinue = runs });
         await source.AskPeerAsync(new PeerStep.Send(Disks, via));
@@ -104,11 +106,12 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         if (Work.Note.HasStarted && !Work.Note.IsDone && await SourceAsync() is { } source)
         {
             await source.AskPeerAsync(new PeerStep.Abort(Disks, Work.Note.MustContinue));
-            Work.Told = Work.Told with { Remark = "The guest stays on its former host." };
+            Work.Told = Work.Told with { Remark = "The guest stays on the source host." };
         }
         else if (Work.Note is { HasStarted: true, IsDone: false })
         {
-            Work.Failure = Refusal.Unavailable("the new QEMU ended after the former one, so the guest does not run. Its disks are whole: start it again on this host.");
+            Work.Failure = Refusal.Unavailable("the new QEMU exited after the source QEMU, so the guest is not running. "
+                + "Its disks are intact: start it again on this host.");
         }
         foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
         {
@@ -160,7 +163,8 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             else if (Work.GivesUp && hasAnswered && arrivedAt is null)
             {
                 // The source goes on only when this QEMU is gone.
-                return Work.Note.HasStarted && await guest.Orders.TryAsync("quit") ? throw Refusal.Unavailable("the migration is being taken back.") : false;
+                return Work.Note.HasStarted && await guest.Orders.TryAsync("quit") ? throw Refusal.Unavailable(
+                    "the migration is being rolled back.") : false;
             }
             asking = hasAnswered ? guest.Orders.MigrationAsync() : asking;
             if (source is not null && arrivedAt is null && looking.IsCompleted && Host.Clock.GetElapsedTime(looked) > SourceInterval)
@@ -219,7 +223,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         Work.Progress = 0.99 * there.Progress;
         if (Work.Note.HasStarted && (there.State is "failed" or "cancelled" or "none" || there is { State: "completed", Runs: true }))
         {
-            Work.Failure = Refusal.Unavailable($"the migration failed: {there.Error ?? "it does not run on the other host"}.");
+            Work.Failure = Refusal.Unavailable($"the migration failed: {there.Error ?? "it is not running on the other host"}.");
         }
     }
 

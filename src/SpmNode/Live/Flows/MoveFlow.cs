@@ -30,8 +30,9 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var there = await other.StatusAsync();
         if (there.Domain == $"{Host.Membership.Ground.Uuid}" || there.HostId == 0)
         {
-            throw there.HostId == 0 ? Refusal.Unsupported("volumes are not moved to a host's own disks: 'spm volume backup', then 'spm volume restore' there.")
-                : Refusal.Invalid($"{move.To} is a node of the pool that has the volume.");
+            throw there.HostId == 0 ? Refusal.Unsupported(
+                "volumes cannot be moved to local storage: use 'spm volume backup', then 'spm volume restore' there.")
+                : Refusal.Invalid($"{move.To} is a node of the pool that already has the volume.");
         }
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
 
@@ -123,7 +124,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         if (chain is [_, { Slot.Role: not VolumeRole.Shared } snapshot, ..] && Work.Told.Remark is null)
         {
-            Remark($"Its snapshots stay in the former pool; the newest is '{snapshot.Alias ?? snapshot.Name}'.");
+            Remark($"Its snapshots stay in the source pool; the newest is '{snapshot.Alias ?? snapshot.Name}'.");
         }
     }
 
@@ -141,11 +142,13 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         catch (Refusal away) when (!Work.Note.HasStarted)
         {
-            Remark($"The other pool was not told ({away.Message.TrimEnd('.')}); it ends its part when no guest has the copy open.");
+            Remark(
+                $"The other pool was not notified ({away.Message.TrimEnd('.')}); it completes its part when no guest has the copy open.");
         }
     }
 
     void Remark(string sentence) => Work.Told = Work.Told with { Remark = $"{Work.Told.Remark} {sentence}".TrimStart() };
 
-    NodeClient Other() => new(Work.Note.Peer?.Url ?? throw Refusal.Conflict("this node does not know the other pool of the move any more."), Patience, isStrange: true);
+    NodeClient Other() => new(Work.Note.Peer?.Url ?? throw Refusal.Conflict(
+        "this node no longer knows the target pool of the move."), Patience, isStrange: true);
 }

@@ -14,7 +14,8 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var (resize, top) = ((GuestWork.Resize)asked, disks[0].Top);
         if (top.Slot!.Format == VolumeFormat.Raw)
         {
-            throw Refusal.Conflict($"volume {top.Name} is raw: 'spm volume extend' makes its disk larger while no guest uses it. After 'spm snapshot create' the disk is thin, and can be resized at any time.");
+            throw Refusal.Conflict($"volume {top.Name} is raw: 'spm volume extend' enlarges its disk while no guest is using it. "
+                + "After 'spm snapshot create' the disk is thin and can be resized at any time.");
         }
         ImageResize.Check(ImageWork.Expect(top, resize.ExpectedGeneration), resize.VirtualSizeBytes);
         await Host.AskSpmAsync(Work, new LiveStep.Enlarge(top.Uuid, Math.Max(resize.VirtualSizeBytes, disks[0].Image.SizeBytes)));

@@ -38,7 +38,8 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         if (pool.Marked.FirstOrDefault(overlay => guest.ChainWith(graph, overlay.Uuid) is { } chain && guest.ImageIn(chain, overlay.Parent) is null && guest.ChainWith(graph, overlay.Parent) is not null) is { } astray)
         {
             await guest.Orders.RunAsync("stop");
-            throw Refusal.Damaged($"volume {astray.Name} was laid on another disk of guest '{guest.Name}' than on its parent, so the guest has been stopped. End it, revert to this snapshot, and correct its configuration.");
+            throw Refusal.Damaged($"volume {astray.Name} was attached on top of the wrong disk of guest '{guest.Name}' instead of its "
+                + "parent, so the guest has been paused. Terminate it, revert to this snapshot, and correct its configuration.");
         }
         // Of a disk that was unplugged neither is in use, and the verdict stands.
         var isTaken = pool.Marked.Any(overlay => guest.ChainWith(graph, overlay.Uuid) is not null)
@@ -62,7 +63,8 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         if (Work.Note.IsDone && Work.Told.Frozen is null)
         {
-            Work.Told = Work.Told with { Remark = "the guest ended meanwhile: the snapshot may hold the moment of its end." };
+            Work.Told = Work.Told with { Remark =
+                "the guest exited in the meantime: the snapshot may contain its state at the time of exit." };
         }
         return Task.CompletedTask;
     }

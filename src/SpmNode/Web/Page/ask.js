@@ -41,7 +41,7 @@ async function run(what) {
   } catch (refused) {
     if (!(refused instanceof Refused)) throw refused;
     const spm = refused.status === 307 && leader();
-    const words = refused.message + (spm ? ` Open the page of ${spm.name}: ${spm.url}` : '');
+    const words = refused.message + (spm ? ` Open the web UI of ${spm.name}: ${spm.url}` : '');
     if (current === what && box.open) say(find('ask-refused'), words);
     else tell(words);
   } finally {

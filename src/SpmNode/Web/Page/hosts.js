@@ -21,18 +21,22 @@ const rank = (host) => host.role === 'spm' ? 0 : host.says.level ? 1 : 2;
 
 function stateOf(host) {
   if (host.kind === 'other') return { text: 'another program', level: 'care' };
-  if (host.kind !== 'node') return { text: host.kind === 'left' ? 'left while it joined' : 'joining' };
+  if (host.kind !== 'node') return { text: host.kind === 'left' ? 'left while joining' : 'joining' };
   if (isLost(host)) return { text: host.state === 'dead' ? 'dead' : 'lost', more: `silent for ${span(host.since ?? 0)}`, level: 'bad' };
   if (host.silence) return { text: 'does not answer', more: host.silence, level: 'care' };
-  if (host.reached === false) return { text: 'not reached', more: 'over the network', level: 'care' };
-  if (host.since) return { text: 'renews late', more: `last seen ${span(host.since)} ago`, level: 'care' };
+  if (host.reached === false) return { text: 'unreachable', more: 'over the network', level: 'care' };
+  if (host.since) return { text: 'renewal overdue', more: `last seen ${span(host.since)} ago`, level: 'care' };
   const more = [host.maintenance && 'maintenance', host.preference && 'preferred as SPM'].filter(Boolean).join(', ');
-  return { text: host.doing === 'draining' ? 'hands over' : host.doing === 'campaigning' ? 'takes over' : host.state === 'unknown' ? 'not seen yet' : 'live', more };
+  return {
+    text: host.doing === 'draining' ? 'handing over' : host.doing === 'campaigning' ? 'taking over'
+      : host.state === 'unknown' ? 'not seen yet' : 'live',
+    more,
+  };
 }
 
 function create() {
   const badge = make('span', 'badge', 'SPM');
-  badge.title = 'Storage pool manager: the one host that changes the pool';
+  badge.title = 'Storage pool manager: the only host that modifies the pool';
   const row = make('tr', '', make('th', '', make('span'), badge), make('td', '', make('span'), make('span', 'beside')), make('td'), make('td', 'wide'), make('td', 'acts'));
   row.firstChild.scope = 'row';
   return row;
@@ -60,9 +64,10 @@ function askHandOver(to) {
   const now = leader()?.name ?? 'The SPM';
   confirm({
     title: to ? `Make ${to.name} the SPM?` : `Hand over from ${now}?`,
-    text: `${now} finishes what it has accepted, then ${to ? to.name : 'the host that is ready first'} takes the role. Guests go on, and no request is lost.`,
+    text: `${now} completes its pending requests, then ${to ? to.name : 'the first host that is ready'} takes over. `
+      + 'Guests keep running, and no request is lost.',
     yes: 'Hand over',
-    call: () => ['POST', '/v1/handover', { to: to?.name, why: 'asked on the page' }],
+    call: () => ['POST', '/v1/handover', { to: to?.name, why: 'requested in the web UI' }],
     done: (reply) => `${reply.to} is the SPM now.`,
   });
 }
@@ -70,8 +75,9 @@ function askHandOver(to) {
 function askMaintenance(host) {
   const on = !host.maintenance;
   confirm({
-    title: on ? `Maintenance of ${host.name}?` : `End the maintenance of ${host.name}?`,
-    text: on ? `${host.role === 'spm' ? 'It hands the SPM role over first. ' : ''}It does not become SPM until you end this. Its guests and volumes stay where they are.` : 'It may become SPM again.',
+    title: on ? `Put ${host.name} into maintenance?` : `Take ${host.name} out of maintenance?`,
+    text: on ? `${host.role === 'spm' ? 'It hands the SPM role over first. ' : ''}It will not become SPM during maintenance. `
+      + 'Its guests and volumes stay where they are.' : 'It may become SPM again.',
     yes: on ? 'Begin maintenance' : 'End maintenance',
     call: () => ['POST', `/v1/hosts/${encodeURIComponent(host.name)}/wishes`, { maintenance: on }],
     done: (reply) => `${reply.name}: ${reply.note}.`,

@@ -11,9 +11,9 @@ export async function ask(method, path, body, headers = {}) {
       method, redirect: 'manual', headers: body === undefined ? headers : { ...headers, 'Content-Type': 'application/json' }, body: body === undefined ? undefined : JSON.stringify(body),
     });
   } catch {
-    throw new Refused(0, 'This node does not answer. Whether it got the request is not known.');
+    throw new Refused(0, 'This node does not answer. It may or may not have received the request.');
   }
-  if (response.type === 'opaqueredirect') throw new Refused(307, 'Another host does this, and this node does not ask it for you.');
+  if (response.type === 'opaqueredirect') throw new Refused(307, 'Another host handles this request, and this node does not forward it.');
   if (!response.ok) throw new Refused(response.status, await wordsOf(response));
   return response.status === 204 ? null : response.json();
 }
@@ -22,7 +22,7 @@ async function wordsOf(response) {
   try {
     return (await response.json()).error;
   } catch {
-    return `The node answered ${response.status} and no reason.`;
+    return `The node returned ${response.status} without a reason.`;
   }
 }
 

@@ -61,7 +61,7 @@ const isOpen = location.protocol === 'http:' && !['localhost', '[::1]'].includes
 
 function login(words, status) {
   // Without a token the node says what commands can do instead.
-  if (status === 401 && !words.startsWith('this token')) words = 'This node shows its pool to people with a token.';
+  if (status === 401 && !words.startsWith('this token')) words = 'A token is required to view this pool.';
   find('view').hidden = true;
   find('login').hidden = false;
   say(find('link'), 'not logged in');

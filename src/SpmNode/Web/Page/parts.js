@@ -12,7 +12,8 @@ export function drawVerdict() {
   find('verdict').dataset.level = state.level;
   say(find('headline'), state.text);
   say(find('meaning'), state.means);
-  say(find('summary'), [spm && `${spm.name} is the SPM`, `${many(hosts, 'host')} live`, run && `${many(run, 'guest')} ${run === 1 ? 'runs' : 'run'}`, pool.space && `${size(pool.space.freeBytes)} free`].filter(Boolean).join(' · '));
+  say(find('summary'), [spm && `${spm.name} is the SPM`, `${many(hosts, 'host')} live`, run && `${many(run, 'guest')} running`,
+    pool.space && `${size(pool.space.freeBytes)} free`].filter(Boolean).join(' · '));
   document.title = `${state.level === 'good' ? '' : '⚠ '}${state.text} – ${pool.node.name}`;
   find('warnings').hidden = !state.said.length;
   list(find('warnings'), state.said, (one) => one.text, () => make('li', '', make('b'), make('span'), make('small')), (row, one) => {
@@ -30,7 +31,7 @@ export function showLost(since) {
   find('verdict').hidden = !!since;
   if (!since) return;
   say(find('lost-title'), `${pool.node.name} does not answer`);
-  say(find('lost-since'), `Everything below is as it was at ${time(since)}. Other hosts have the same page:`);
+  say(find('lost-since'), `The data below is from ${time(since)}. Other hosts serve the same web UI:`);
   document.title = `⚠ ${pool.node.name} does not answer`;
   const others = [...pool.hosts.values()].filter((host) => host.url && host.state === 'live' && !host.silence && host.name !== pool.node.name).slice(0, 5);
   find('lost-others').replaceChildren(...others.map((host) => {
@@ -47,8 +48,8 @@ export function drawGuests() {
   const some = all.filter((guest) => guest.stands).sort((a, b) => (a.stands.level !== b.stands.level ? (a.stands.level === 'bad' ? -1 : 1) : a.name.localeCompare(b.name)));
   const run = all.length - some.length;
   find('guests-part').hidden = !some.length;
-  say(find('guests-title'), some.every((guest) => !guest.stands.runs) ? 'Guests that do not run' : 'Guests in need');
-  say(find('guests-note'), run ? `${many(run, 'other')} ${run === 1 ? 'runs' : 'run'}` : '');
+  say(find('guests-title'), some.every((guest) => !guest.stands.runs) ? 'Guests not running' : 'Guests that need attention');
+  say(find('guests-note'), run ? `${many(run, 'other')} running` : '');
   list(find('guests').tBodies[0], some, (guest) => guest.id, () => {
     const row = make('tr', '', make('th'), make('td'), make('td', 'wide'), make('td'));
     row.firstChild.scope = 'row';
@@ -78,7 +79,7 @@ export function drawSpace() {
   bar(kept, Math.min(space.reserveBytes, space.freeBytes) / space.sizeBytes);
   const facts = [
     ['Full', space.freeBytes === 0 ? 'now' : space.secondsToFull ? `in ${span(space.secondsToFull)}` : 'not at this rate', level],
-    ['Promised', `${size(space.promisedBytes)}, ${Math.round(100 * space.promisedBytes / space.sizeBytes)} %`, ''],
+    ['Provisioned', `${size(space.promisedBytes)}, ${Math.round(100 * space.promisedBytes / space.sizeBytes)} %`, ''],
     ['Reserve', space.reserveBytes ? size(space.reserveBytes) : 'none', ''],
   ];
   list(find('space-facts'), facts, (fact) => fact[0], () => make('div', '', make('dt'), make('dd')), (row, [name, value, look]) => {
@@ -117,7 +118,7 @@ export function drawTasks() {
 function askCancel(task) {
   confirm({
     title: `Cancel: ${task.kind} ${volumeName(task.volume)}?`,
-    text: `${Math.floor(task.progress * 100)} % are done. Nothing half-made is left, and the work has to begin anew.`,
+    text: `${Math.floor(task.progress * 100)} % complete. Partial work is rolled back, and the task has to be started again.`,
     yes: 'Cancel the task',
     call: () => ['DELETE', `/v1/tasks/${encodeURIComponent(task.id)}`],
     done: (reply) => `The task is ${reply.state}.`,

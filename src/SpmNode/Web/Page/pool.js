@@ -37,7 +37,8 @@ export function standing(guest) {
   const waits = guest.disks.filter((disk) => disk.state === 'refused' || disk.state === 'paused' || pool.disks.get(disk.volume)?.held);
   const why = [guest.why, ...guest.disks.filter((disk) => disk.why).map((disk) => `${volumeName(disk.volume)}: ${disk.why}`)].filter(Boolean).join('. ');
   if (guest.storageError || guest.disks.some((disk) => disk.state === 'failed')) return { level: 'bad', state: 'storage error', why };
-  if (waits.length) return { level: 'bad', runs: guest.state === 'running', state: guest.state === 'running' ? 'gets no space' : 'waits for space', why };
+  if (waits.length) return { level: 'bad', runs: guest.state === 'running',
+    state: guest.state === 'running' ? 'cannot get space' : 'waiting for space', why };
   return guest.state === 'running' ? null : { level: 'note', state: guest.state, why };
 }
 
@@ -69,26 +70,30 @@ export function verdict() {
     words(/does not renew its lease/);
     const left = Math.ceil((node.bound - (node.silent ?? 0)) / 5) * 5;
     fact('bad', node.leaderId ? `the SPM ${node.leaderName ?? ''} does not answer` : 'there is no SPM',
-      `Another host takes over${node.leaderId && left > 0 ? ` within ${span(left)}` : ''}. Until then guests that need space wait, and nothing can be changed.`);
+      `Another host takes over${node.leaderId && left > 0 ? ` within ${span(left)}` : ''}. `
+      + 'Until then, guests that need space wait, and nothing can be changed.');
   }
   const still = guests.filter((guest) => guest.level === 'bad' && !guest.runs), short = guests.filter((guest) => guest.level === 'bad' && guest.runs);
-  if (still.length) fact('bad', still.length === 1 ? `guest ${still[0].name} stands still` : `${many(still.length, 'guest')} stand still`);
-  if (short.length) fact('bad', short.length === 1 ? `guest ${short[0].name} gets no space` : `${many(short.length, 'guest')} get no space`);
+  if (still.length) fact('bad', still.length === 1 ? `guest ${still[0].name} is paused` : `${many(still.length, 'guest')} are paused`);
+  if (short.length) fact('bad', short.length === 1 ? `guest ${short[0].name} cannot get space`
+    : `${many(short.length, 'guest')} cannot get space`);
   for (const guest of guests) words({ test: (text) => text.startsWith(`guest '${guest.name}' stands on a storage error`) });
   if (space && space.level !== 'ample') {
     const why = words(/^the pool is full|^[^:]* are free/);
     if (space.level === 'full') fact('bad', 'the pool is full', why);
     if (space.level === 'reserve') fact('bad', 'only the reserve is left', why);
-    if (space.level === 'soon') fact('care', space.secondsToFull ? `the pool is full in ${span(space.secondsToFull)}` : 'the pool is full soon', why);
-    if (space.level === 'low') fact('care', 'space is getting short', why);
+    if (space.level === 'soon') fact('care', space.secondsToFull ? `the pool will be full in ${span(space.secondsToFull)}`
+      : 'the pool will be full soon', why);
+    if (space.level === 'low') fact('care', 'space is running low', why);
   }
   const gone = lost.filter((host) => host !== spm && hasVolumes(host)).map((host) => host.name);
   for (const host of lost.filter((one) => one !== spm && !gone.includes(one.name))) {
-    said.push({ level: 'note', hosts: [], text: `${host.name} ended without giving its host id back; no volume is in use there` });
+    said.push({ level: 'note', hosts: [], text: `${host.name} stopped without releasing its host id; no volume is in use there` });
   }
   if (gone.length) {
     fact('bad', gone.length === 1 ? `${gone[0]} is lost` : `${many(gone.length, 'host')} are lost`,
-      `${gone.length === 1 ? 'It does' : `${names(gone)} do`} not renew the lease. Guests may still run there. Start the node again, or boot the machine.`);
+      `${gone.length === 1 ? 'It does' : `${names(gone)} do`} not renew the lease. Guests may still be running there. `
+      + 'Restart the node, or boot the machine.');
   }
   for (const host of hosts.filter((one) => one.silence && !lost.includes(one) && !said.some((other) => other.text.includes(one.name)))) {
     said.push({ level: 'care', hosts: [], text: `${host.name} renews its lease, but its node does not answer: ${host.silence}` });

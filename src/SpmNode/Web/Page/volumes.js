@@ -73,7 +73,7 @@ const allocated = (volume) => pool.disks.get(volume.uuid)?.allocated ?? volume.a
 function stateOf(volume) {
   const held = pool.disks.get(volume.uuid)?.held;
   if (volume.problems) return { rank: 0, text: volume.state ?? 'damaged', more: volume.problems.join('. '), level: 'bad' };
-  if (held) return { rank: 1, text: `${many(held, 'write')} ${held === 1 ? 'waits' : 'wait'} for space`, more: place(volume), level: 'bad' };
+  if (held) return { rank: 1, text: `${many(held, 'write')} waiting for space`, more: place(volume), level: 'bad' };
   if (volume.state) return { rank: 2, text: volume.state, more: '', level: 'care' };
   if (volume.on.length) return { rank: 3, text: 'in use', more: place(volume) };
   return { rank: 4, text: volume.role === 'template' ? 'template' : volume.role === 'internal' ? 'snapshot' : 'not in use', more: '' };
@@ -112,7 +112,8 @@ function askExtend(volume) {
   const bytes = allocated(volume);
   confirm({
     title: `Extend ${volume.name}`,
-    text: volume.format === 'raw' ? `The disk becomes larger. It has ${size(bytes)}.` : `It has ${size(bytes)} of the ${size(volume.maximum)} that it can become. Volumes of watched guests grow by themselves.`,
+    text: volume.format === 'raw' ? `This enlarges the disk. Its current size is ${size(bytes)}.`
+      : `${size(bytes)} of at most ${size(volume.maximum)} is allocated. Volumes of watched guests grow automatically.`,
     yes: 'Extend',
     field: { label: 'to', unit: 'GiB', value: +(Math.min(bytes + GiB, volume.format === 'raw' ? Infinity : volume.maximum) / GiB).toFixed(3) },
     call: (value) => ['POST', `/v1/volumes/${volume.uuid}/extend`, { sizeBytes: Math.round(value * GiB) }],
