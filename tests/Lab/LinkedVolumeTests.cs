@@ -89,7 +89,7 @@ public class LinkedVolumeTests
         // It is about to write what the volume lacks; then all is written, and the volume still linked.
         await host.DoAsync($"{LabNode.Program} volume collapse web {Domain} & until [ -e {path} ]; do :; done; kill -9 $!");
         await lab.KillAsync("lvchange*-an fast/web", $"volume collapse web {Domain}");
-        Assert.Contains("does not need its template", await lab.SpmAsync($"volume collapse web {Domain}"));
+        Assert.Contains("no longer depends on its template", await lab.SpmAsync($"volume collapse web {Domain}"));
         await host.DoAsync($"cmp -n $(stat -c %s /tmp/raw) /dev/fast/web /tmp/raw && lvchange -an fast/web && lvchange -ay fast/web && cmp -n $(stat -c %s /tmp/raw) /dev/fast/web /tmp/raw");
         Assert.Equal("", await DevicesAsync(host));
         await lab.CheckPoolAsync();

@@ -12,13 +12,13 @@ static class AccessVerbs
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
     static readonly Option<bool> wait = CommonOptions.Wait();
     static readonly Option<bool> json = CommonOptions.Json();
-    static readonly Argument<string> name = new("NAME") { Description = "who it is for, e.g. prometheus or \"Ann's laptop\"" };
+    static readonly Argument<string> name = new("NAME") { Description = "name of the user or client, e.g. prometheus or \"Ann's laptop\"" };
 
-    public static Command Create() => new("access", "Who may ask the pool from other machines.") { List(), Add(), Remove(), Ca() };
+    public static Command Create() => new("access", "Access to the pool from other machines") { List(), Add(), Remove(), Ca() };
 
     static Command List()
     {
-        var command = new Command("list", "List who has access, and until when.") { lun, url, sectorSize, json };
+        var command = new Command("list", "List the access tokens and when they expire.") { lun, url, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
@@ -28,9 +28,12 @@ static class AccessVerbs
                 Output.WriteJson(access);
                 return 0;
             }
-            Output.WriteTable(["NAME", "ROLE", "MADE", "ENDS", "BY", "TOKEN"], access.Grants.Where(grant => grant.Role != "mover" || !(grant.Ends <= DateTimeOffset.UtcNow)).Select(grant => new[]
+            Output.WriteTable(["NAME", "ROLE", "CREATED", "EXPIRES", "BY", "TOKEN"],
+                access.Grants.Where(grant => grant.Role != "mover" || !(grant.Ends <= DateTimeOffset.UtcNow)).Select(grant => new[]
             {
-                grant.Name, grant.Role, Day(grant.Made), grant.Ends is not { } ends ? "never" : ends <= DateTimeOffset.UtcNow ? $"{Day(ends)}, over" : Day(ends), grant.By ?? "", $"{AccessToken.Kind}.{access.Pin}.{grant.Number}.…",
+                grant.Name, grant.Role, Day(grant.Made),
+                grant.Ends is not { } ends ? "never" : ends <= DateTimeOffset.UtcNow ? $"{Day(ends)}, expired" : Day(ends),
+                grant.By ?? "", $"{AccessToken.Kind}.{access.Pin}.{grant.Number}.…",
             }));
             return 0;
         }));
@@ -39,16 +42,21 @@ static class AccessVerbs
 
     static Command Add()
     {
-        var role = new Option<string>("--role") { Description = "what he may do", Required = true };
+        var role = new Option<string>("--role") { Description = "role that the token grants", Required = true };
         role.AcceptOnlyFromAmong("metrics", "viewer", "operator", "admin");
-        var lasts = new Option<string?>("--for") { Description = "how long: 90m (minutes), 12h, 90d, 8w; until it is removed unless given" };
-        var command = new Command("add", "Give somebody access, and print his token. It is shown once.") { name, role, lasts, lun, url, wait, sectorSize, json };
+        var lasts = new Option<string?>("--for")
+        {
+            Description = "lifetime: 90m (minutes), 12h, 90d, 8w; by default the token is valid until it is removed",
+        };
+        var command = new Command("add", "Create an access token. The token is shown only once.")
+            { name, role, lasts, lun, url, wait, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             var secret = AccessToken.NewSecret();
             var given = parsed.GetValue(lasts);
             var ends = given is null ? (DateTimeOffset?)null
-                : DateTimeOffset.UtcNow + (TypedSpan.Parse(given) ?? throw Refusal.Invalid($"'{given}' is no length of time: 90m (minutes), 12h, 90d or 8w is expected."));
+                : DateTimeOffset.UtcNow + (TypedSpan.Parse(given) ?? throw Refusal.Invalid(
+                    $"'{given}' is not a duration: expected 90m (minutes), 12h, 90d or 8w."));
             await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
             var grant = await pool.AskAsync(new AddGrantRequest(parsed.GetValue(name)!, parsed.GetValue(role)!, AccessToken.HashOf(secret), ends));
             var token = new AccessToken(grant.Pin!, grant.Number, secret).Reveal();
@@ -59,7 +67,9 @@ static class AccessVerbs
             }
             Console.Out.WriteLine(token);
             await Console.Error.WriteLineAsync(PlainText.Indented(
-                $"spm: '{grant.Name}' has the role {grant.Role}{(grant.Ends is { } end ? $" until {Day(end)}" : "")}. This token is not shown again.\nOn the other machine: SPM_TOKEN=TOKEN SPM_URL=HOST spm …; other programs send 'Authorization: Bearer TOKEN' over https, and trust what 'spm access ca' prints."));
+                $"spm: '{grant.Name}' has the role {grant.Role}{(grant.Ends is { } end ? $" until {Day(end)}" : "")}. This token is not "
+                + "shown again.\nOn the other machine: SPM_TOKEN=TOKEN SPM_URL=HOST spm …; other clients send 'Authorization: Bearer "
+                + "TOKEN' over https and trust the certificate that 'spm access ca' prints."));
             return 0;
         }));
         return command;
@@ -67,7 +77,8 @@ static class AccessVerbs
 
     static Command Remove()
     {
-        var command = new Command("remove", "Take access back. Every host knows within seconds.") { name, lun, url, wait, sectorSize, json };
+        var command = new Command("remove", "Revoke an access token. Takes effect on every host within seconds.")
+            { name, lun, url, wait, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
@@ -77,7 +88,7 @@ static class AccessVerbs
                 Output.WriteJson(gone);
                 return 0;
             }
-            Console.Out.WriteLine($"'{PlainText.Line(gone.Name)}' has no access any more");
+            Console.Out.WriteLine($"revoked the access of '{PlainText.Line(gone.Name)}'");
             return 0;
         }));
         return command;
@@ -85,8 +96,13 @@ static class AccessVerbs
 
     static Command Ca()
     {
-        var renew = new Option<bool>("--renew") { Description = "make a new one, after a host was stolen: spm then takes older tokens only with the new second part that 'spm access list' prints" };
-        var command = new Command("ca", "Print the certificate to trust: with it browsers, curl and Prometheus know every host of the pool.") { renew, url, json };
+        var renew = new Option<bool>("--renew")
+        {
+            Description = "create a new CA, e.g. after a host was stolen; "
+                + "spm then accepts older tokens only with the new second part that 'spm access list' prints",
+        };
+        var command = new Command("ca", "Print the pool's CA certificate, with which browsers, curl and Prometheus can verify every host.")
+            { renew, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));

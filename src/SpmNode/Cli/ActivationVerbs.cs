@@ -10,26 +10,35 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm volume activate</c> and <c>deactivate</c>: asked of the node on the guest's host.</summary>
 static class ActivationVerbs
 {
-    const string NeedsNode = "needs a node on each host that uses a volume: start one with 'spm node', and leave --domain out";
+    const string NeedsNode = "needs a node on each host that uses a volume: start one with 'spm node', and omit --domain";
 
-    static readonly Argument<string> reference = new("volume") { Description = "uuid, unique prefix of it, or alias" };
+    static readonly Argument<string> reference = new("volume") { Description = "UUID, unique UUID prefix, or alias" };
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<string> on = CommonOptions.On();
-    static readonly Option<string?> domain = new("--domain", "--lun") { Description = "a domain on this host's own disks, which needs no node for this" };
+    static readonly Option<string?> domain = new("--domain", "--lun")
+    {
+        Description = "a domain on this host's local storage; no node is required",
+    };
     static readonly Option<bool> json = CommonOptions.Json();
 
     public static Command Activate()
     {
-        var readOnly = new Option<bool>("--read-only") { Description = "the guest can read the disk, and not write to it" };
+        var readOnly = new Option<bool>("--read-only") { Description = "give the guest read-only access to the disk" };
         var exclusive = new Option<bool>("--exclusive")
         {
-            Description = "hold the volume's lease while it is active, so that no other host can activate it, not even one of oVirt; if the lease is lost, writes of the guest fail",
+            Description = "hold the volume's lease while it is active, so that no other host, not even an oVirt host, can activate it; if "
+                + "the lease is lost, the guest's writes fail",
         };
         var print = Print();
-        var device = new Option<string?>("--as") { Description = "loop: attach a raw volume of a domain in a directory as a block device of this host, and print its path", DefaultValueFactory = _ => "file" };
+        var device = new Option<string?>("--as")
+        {
+            Description = "loop: attach a raw volume of a file domain as a block device on this host, and print its path",
+            DefaultValueFactory = _ => "file",
+        };
         device.AcceptOnlyFromAmong("file", "loop");
         var command = new Command(
-            "activate", "Make a volume usable on the node's host, and print the options for its guest: qemu-system-x86_64 … $(spm volume activate VOLUME)")
+            "activate", "Activate a volume on the node's host and print the QEMU options for it: "
+                + "qemu-system-x86_64 … $(spm volume activate VOLUME)")
         {
             reference, readOnly, exclusive, print, device, domain, on, url, json,
         };
@@ -40,7 +49,8 @@ static class ActivationVerbs
                 var own = await LocalAccess.At(place, NeedsNode).ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
                 if (!own.ReadOnly && place.StartsWith(DomainPlace.VolumeGroup, StringComparison.Ordinal))
                 {
-                    await Console.Error.WriteLineAsync($"spm: the pool of {place} grows while a node runs there. Without one a guest that has filled it waits for a minute, and then its writes fail: 'spm node --domain {place}'.");
+                    await Console.Error.WriteLineAsync($"spm: the thin pool of {place} grows only while a node is running. Without one, a "
+                        + $"guest that fills it blocks for a minute, and then its writes fail. Start a node: 'spm node --domain {place}'.");
                 }
                 return Tell(parsed, own, parsed.GetValue(print));
             }
@@ -58,7 +68,8 @@ static class ActivationVerbs
 
     public static Command Check()
     {
-        var command = new Command("check", "Say whether a guest of the node's host could open a volume, with all below it. Writes nothing.") { reference, on, url, json };
+        var command = new Command("check", "Check whether a guest on the node's host could open a volume and its backing chain. "
+            + "Writes nothing.") { reference, on, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = await NodeAt(parsed);
@@ -69,9 +80,10 @@ static class ActivationVerbs
 
     public static Command HandOver()
     {
-        var to = new Option<string>("--to") { Description = "the host that gets the volume, by name or host id", Required = true };
+        var to = new Option<string>("--to") { Description = "destination host, by name or host id", Required = true };
         var print = Print();
-        var command = new Command("handover", "Deactivate a volume on one host and activate it on another, which is asked first whether it can open it.") { reference, on, to, print, url, json };
+        var command = new Command("handover", "Deactivate a volume on one host and activate it on another, "
+            + "after checking that the destination can open it.") { reference, on, to, print, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             var volume = parsed.GetValue(reference)!;
@@ -92,7 +104,8 @@ static class ActivationVerbs
     {
         var print = new Option<string>("--print")
         {
-            Description = "qemu: all options of QEMU for the disk; libvirt: the <disk> element; path: the socket, block device, file or directory; lxc: lines for a container's configuration",
+            Description = "qemu: all QEMU options for the disk; libvirt: the <disk> element; path: the socket, block device, file or "
+                + "directory; lxc: lines for a container's configuration",
             DefaultValueFactory = _ => "qemu",
         };
         print.AcceptOnlyFromAmong("qemu", "libvirt", "path", "lxc");
@@ -115,15 +128,20 @@ static class ActivationVerbs
         "path" => active.Socket,
         // A tree is no disk, whatever is printed by default.
         "lxc" or "qemu" when active.Lxc is { } lines => lines,
-        "lxc" => throw Refusal.Conflict($"volume {active.Volume} is a disk, and a container needs a tree of files: 'spm template add --format tree' makes trees from an archive."),
+        "lxc" => throw Refusal.Conflict($"volume {active.Volume} is a disk, but a container needs a file tree: 'spm template add --format "
+            + "tree' creates one from an archive."),
         "libvirt" => $"{DiskOf(active).Libvirt}\n{LibvirtDisk.MonitorAdvice}",
         _ => DiskOf(active).Qemu,
     };
 
     public static Command Deactivate()
     {
-        var force = new Option<bool>("--force") { Description = "also while a guest has the volume open: the guest loses its disk" };
-        var command = new Command("deactivate", "End what 'spm volume activate' began.") { reference, force, domain, on, url, json };
+        var force = new Option<bool>("--force")
+        {
+            Description = "deactivate even if a guest has the volume open; the guest loses its disk",
+        };
+        var command = new Command("deactivate", "Deactivate a volume that 'spm volume activate' activated.")
+            { reference, force, domain, on, url, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             if (parsed.GetValue(domain) is { } place)
@@ -141,7 +159,10 @@ static class ActivationVerbs
 
     /// <summary>What an older node says opens the volume, and a guest that is given only that overwrites its image.</summary>
     static DiskReply DiskOf(ActivateVolumeReply active) => active.Disk
-        ?? throw (active.Lxc is not null ? Refusal.Conflict($"volume {active.Volume} is a tree of files for a container, and no disk: --print lxc or path.") : Refusal.Unavailable($"volume {active.Volume} is active, but its node is older than this program and does not say how a guest opens the disk. Restart the node with this version, and try again."));
+        ?? throw (active.Lxc is not null ? Refusal.Conflict(
+            $"volume {active.Volume} is a file tree for a container, not a disk: use --print lxc or path.") : Refusal.Unavailable(
+            $"volume {active.Volume} is active, but its node is older than this program and does not report how a guest opens the disk. "
+            + "Restart the node with this version, and try again."));
 
     static Task<NodeClient> NodeAt(ParseResult parsed) => CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
 }

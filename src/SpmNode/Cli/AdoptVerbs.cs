@@ -19,11 +19,26 @@ static class AdoptVerbs
 
     public static Command Adopt()
     {
-        var ioTimeout = new Option<int>("--io-timeout") { Description = "how long one I/O may take, in seconds; 10 in oVirt", DefaultValueFactory = _ => 10 };
-        var watchdog = new Option<int>("--watchdog-timeout") { Description = "within how many seconds a watchdog resets a host that hangs; must equal sanlock's on all hosts (60, unless its watchdog_fire_timeout is set); 0 without watchdogs (unsafe)", DefaultValueFactory = _ => 60 };
-        var yes = new Option<bool>("--yes") { Description = "write the change; without it the command only shows it" };
-        var poolSize = new Option<string?>("--pool-size") { Description = "with vg:NAME: the most that the domain's thin pool may take of the group, such as 100G; it begins with a tenth" };
-        var command = new Command("adopt", "Prepare a domain that oVirt made (version 5) for spm: add what spm needs beside it. Refused while a host uses the domain. With vg:NAME: make a domain of thin volumes beside what a volume group of this host has.")
+        var ioTimeout = new Option<int>("--io-timeout")
+        {
+            Description = "I/O timeout in seconds; oVirt uses 10",
+            DefaultValueFactory = _ => 10,
+        };
+        var watchdog = new Option<int>("--watchdog-timeout")
+        {
+            Description = "seconds within which the watchdog resets a hung host; must match sanlock's on all hosts (60, unless its "
+                + "watchdog_fire_timeout is set); 0 for no watchdog (unsafe)",
+            DefaultValueFactory = _ => 60,
+        };
+        var yes = new Option<bool>("--yes") { Description = "apply the change; without this option it is only shown" };
+        var poolSize = new Option<string?>("--pool-size")
+        {
+            Description = "with vg:NAME: maximum size of the domain's thin pool in the volume group, e.g. 100G; "
+                + "the pool starts at a tenth of that",
+        };
+        var command = new Command("adopt", "Prepare an oVirt domain (version 5) for spm by adding spm's own structures to it. Refused "
+            + "while a host uses the domain. With vg:NAME: create a domain of thin volumes in an existing volume group of this host, "
+            + "alongside its other volumes.")
         {
             lun, poolSize, ioTimeout, watchdog, yes, wait, sectorSize, json,
         };
@@ -35,7 +50,7 @@ static class AdoptVerbs
             }
             if (parsed.GetValue(poolSize) is not null)
             {
-                throw Refusal.Unsupported("--pool-size is for a volume group of this host, --domain vg:NAME. Leave it out.");
+                throw Refusal.Unsupported("--pool-size applies only to a volume group of this host (--domain vg:NAME). Omit it.");
             }
             if (LunAccess.DirectoryOf(parsed.GetValue(lun)!) is { } directory)
             {
@@ -48,7 +63,8 @@ static class AdoptVerbs
             var domain = await StorageDomain.OpenAnyAsync(device);
             if (domain is PoolDomain)
             {
-                return Say(parsed, new AdoptionReply($"{domain.Uuid}", Adopted: true, Written: false), $"domain {domain.Uuid} has its volume 'spm' already; there is nothing to do.");
+                return Say(parsed, new AdoptionReply($"{domain.Uuid}", Adopted: true, Written: false),
+                    $"domain {domain.Uuid} already has the volume 'spm'; nothing to do.");
             }
             var plan = await AdoptionPlan.MakeAsync(domain, options);
             if (!parsed.GetValue(yes))
@@ -58,7 +74,8 @@ static class AdoptVerbs
             var adopted = await LunAccess.AdoptAsync(device, options, stop);
             return Say(
                 parsed, new AdoptionReply($"{adopted.Uuid}", Adopted: true, Written: true, adopted.Group.Epoch, adopted.Group.Seqno),
-                $"domain {adopted.Uuid} is adopted: epoch {adopted.Group.Epoch}, seqno {adopted.Group.Seqno}. 'spm domain release' gives it back.");
+                $"domain {adopted.Uuid} is adopted: epoch {adopted.Group.Epoch}, seqno {adopted.Group.Seqno}. "
+                + "'spm domain release' returns it to oVirt.");
         }));
         return command;
     }
@@ -66,7 +83,8 @@ static class AdoptVerbs
     public static Command Release()
     {
         var yes = new Option<bool>("--yes") { Description = "required, because no node can serve the domain afterwards" };
-        var command = new Command("release", "Give a domain back to oVirt: remove what 'spm domain adopt' added. Refused while a host uses the domain or a volume is active.")
+        var command = new Command("release", "Return a domain to oVirt by removing what 'spm domain adopt' added. Refused while a host "
+            + "uses the domain or a volume is active.")
         {
             lun, yes, wait, sectorSize,
         };
@@ -86,12 +104,13 @@ static class AdoptVerbs
                 var domain = await StorageDomain.OpenAnyAsync(device);
                 if (domain is not PoolDomain)
                 {
-                    Console.Out.WriteLine($"domain {domain.Uuid} has no volume 'spm'; there is nothing to do.");
+                    Console.Out.WriteLine($"domain {domain.Uuid} has no volume 'spm'; nothing to do.");
                     return 0;
                 }
                 if (!parsed.GetValue(yes))
                 {
-                    throw Refusal.Conflict($"{path}: host records, activation maps and the journal of domain {domain.Uuid} would be deleted; its volumes would stay. Give --yes to do it.");
+                    throw Refusal.Conflict($"{path}: the host records, activation maps and journal of domain {domain.Uuid} would be "
+                        + "deleted; its volumes would be kept. Use --yes to proceed.");
                 }
             }
             await LunAccess.ReleaseDomainAsync(path, parsed.GetValue(sectorSize), parsed.GetValue(wait), stop);
@@ -130,7 +149,7 @@ static class AdoptVerbs
         {
             Console.Out.WriteLine($"Not possible yet: {holder.Name} is in use.");
         }
-        Console.Out.WriteLine("Nothing was written. Give --yes to do it.");
+        Console.Out.WriteLine("Nothing was written. Use --yes to proceed.");
         return 0;
     }
 }

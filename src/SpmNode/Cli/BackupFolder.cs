@@ -30,7 +30,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
         }
         catch (IOException failed)
         {
-            throw Refusal.Unavailable($"no backup was written to {path}: {failed.Message.TrimEnd('.')}. Remove the cause, then repeat the command.");
+            throw Refusal.Unavailable(
+                $"no backup was written to {path}: {failed.Message.TrimEnd('.')}. Fix the cause, then repeat the command.");
         }
         foreach (var (target, manifest, _) in written)
         {
@@ -59,7 +60,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
             foreach (var export in task.Guest!.Exports!)
             {
                 await AddAsync(export, task.Task, file => File.Exists(export.Socket) ? BackupCopy.WriteAsync(export, file, progress, stop)
-                    : throw Refusal.Conflict($"{export.Socket} is not here. Run the backup on the host of guest '{task.Guest.Name}', as root."), stop);
+                    : throw Refusal.Conflict($"{export.Socket} does not exist on this host. "
+                        + $"Run the backup as root on the host of guest '{task.Guest.Name}'."), stop);
             }
             await running.Node.FinishBackupAsync(task.Task);
         }
@@ -90,7 +92,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
             var volume = await node.AskAsync(new GetVolumeRequest(disk));
             if (work.Since is not null)
             {
-                throw Refusal.Conflict($"only the QEMU of a watched guest knows what changed on '{disk}'. Leave --since out for a full backup.");
+                throw Refusal.Conflict($"only the QEMU of a watched guest tracks the changes to '{disk}'. Omit --since for a full backup.");
             }
             await AddAsync(new BackupExport(volume.Volume, volume.Image, volume.Alias, volume.VirtualSizeBytes, "", null, null), $"{Guid.NewGuid()}", async file =>
             {
@@ -98,7 +100,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
                 return new FileInfo(file).Length;
             }, stop);
         }
-        await Console.Error.WriteLineAsync("spm: this backup was made without a guest's QEMU, so no later one can refer to it with --since.");
+        await Console.Error.WriteLineAsync(
+            "spm: this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
     }
 
     /// <param name="copy">Makes the file, and says how much it read.</param>
@@ -109,14 +112,15 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
         var file = Path.Combine(path, $"{name}-{image}.qcow2");
         if (File.Exists(BackupManifest.PathOf(file)) || written.Exists(one => one.Reply.File == file))
         {
-            throw Refusal.Conflict($"the backup {file} exists. Choose another checkpoint or directory.");
+            throw Refusal.Conflict($"the backup {file} already exists. Choose another checkpoint or directory.");
         }
         var before = Path.Combine(directory, work.Since ?? "");
         if (disk.Base is not null && !(Directory.Exists(before)
             && BackupManifest.FilesIn(before, $"*-{image}.json").Any(manifest => BackupManifest.Read(manifest).Id == disk.Base)))
         {
             // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {before} does not have the backup that this one continues. Without that one it cannot be restored."));
+            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {before} does not contain the backup that this increment is "
+                + "based on. It cannot be restored without that backup."));
         }
         targets.Add(ExportTarget.At(file, replace: true));
         var read = await copy(targets[^1].Path);

@@ -21,14 +21,25 @@ static class BackupVerbs
 
     static Command Backup()
     {
-        var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.ZeroOrMore };
-        var to = new Option<string>("--to") { Description = "write the backup into DIRECTORY/CHECKPOINT; type this on the guest's host" };
-        var serve = new Option<bool>("--serve") { Description = "offer the backup over NBD instead, until 'spm task finish' or 'spm task cancel'" };
-        var checkpoint = new Option<string>("--checkpoint") { Description = "a name for this moment; date and time in UTC by default" };
-        var since = new Option<string>("--since") { Description = "only what changed since this checkpoint" };
-        var socket = new Option<string>("--socket") { Description = "where QEMU's NBD server listens, if another program has started it" };
+        var disks = new Argument<string[]>("disk")
+        {
+            Description = "UUID, unique UUID prefix, or alias; one or more",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var to = new Option<string>("--to")
+        {
+            Description = "write the backup to DIRECTORY/CHECKPOINT; run the command on the guest's host",
+        };
+        var serve = new Option<bool>("--serve")
+        {
+            Description = "export the backup over NBD instead, until 'spm task finish' or 'spm task cancel'",
+        };
+        var checkpoint = new Option<string>("--checkpoint") { Description = "checkpoint name; the date and time in UTC by default" };
+        var since = new Option<string>("--since") { Description = "back up only the changes since this checkpoint" };
+        var socket = new Option<string>("--socket") { Description = "socket of QEMU's NBD server, if another program has started it" };
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
-        var command = new Command("backup", "Copy one moment of disks while their guest runs: all of them, or what changed.") { disks, guest, to, serve, checkpoint, since, quiesce, socket, on, url, json };
+        var command = new Command("backup", "Take a point-in-time backup, full or incremental, of the disks of a running guest.")
+            { disks, guest, to, serve, checkpoint, since, quiesce, socket, on, url, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.NameOfNow(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
@@ -37,7 +48,7 @@ static class BackupVerbs
             };
             if (string.IsNullOrEmpty(parsed.GetValue(to)) != parsed.GetValue(serve) || work is { Disks: [], Guest: null })
             {
-                throw Refusal.Invalid("name disks or give --guest, and give either --to or --serve.");
+                throw Refusal.Invalid("specify disks or --guest, and either --to or --serve.");
             }
             await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
             return 0;
@@ -48,7 +59,7 @@ static class BackupVerbs
     static async Task ServeAsync(ParseResult parsed, GuestWork.Backup work, string? on, CancellationToken stop)
     {
         await using var running = await RunningGuest.TryBeginAsync(CommonOptions.UrlOf(parsed, url), work, on)
-            ?? throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Give --to.");
+            ?? throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to.");
         var task = await running.FollowAsync(now => now.Guest?.Exports is not null, null, stop);
         if (parsed.GetValue(json))
         {
@@ -56,7 +67,7 @@ static class BackupVerbs
             return;
         }
         Output.WriteTable(["DISK", "URI", "CHANGES"], task.Guest!.Exports!.Select(one => new[] { one.Alias ?? one.Volume, $"nbd+unix:///{one.Volume}?socket={one.Socket}", one.Context ?? "" }));
-        Console.Out.WriteLine($"When all is read: spm task finish {task.Task}");
+        Console.Out.WriteLine($"When the client has read everything, run: spm task finish {task.Task}");
     }
 
     static async Task WriteAsync(ParseResult parsed, GuestWork.Backup work, string directory, string? on, CancellationToken stop)
@@ -74,10 +85,11 @@ static class BackupVerbs
     static Command Restore()
     {
         var backups = new Argument<string[]>("backup") { Description = "DIRECTORY/CHECKPOINT of a full backup, then of each increment in order", Arity = ArgumentArity.OneOrMore };
-        var disk = new Option<string>("--disk") { Description = "which disk, where the backup has several" };
-        var alias = new Option<string>("--alias", "--name") { Description = "a name for the new volume" };
+        var disk = new Option<string>("--disk") { Description = "disk to restore, if the backup contains several" };
+        var alias = new Option<string>("--alias", "--name") { Description = "alias of the new volume" };
         var (become, lun, sectorSize, wait) = (VolumeVerbs.FormatOption("--as"), CommonOptions.Lun(), CommonOptions.SectorSize(), CommonOptions.Wait());
-        var command = new Command("restore", "Make a new volume from a backup on this host.") { backups, disk, alias, become, lun, url, sectorSize, wait, json };
+        var command = new Command("restore", "Create a volume from a backup on this host.")
+            { backups, disk, alias, become, lun, url, sectorSize, wait, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), LunAccess.OpenImage, stop);

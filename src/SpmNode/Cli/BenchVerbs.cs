@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm bench …</c>: measured here and now, beside the peer in the same run.</summary>
 static class BenchVerbs
 {
-    public static Command Create() => new("bench", "Measure disks, extends, images, leases, snapshots, messages and large pools")
+    public static Command Create() => new("bench", "Benchmark disks, extends, images, leases, snapshots, messages and large pools")
     {
         DiskBenchVerb.Create(), Extend(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), Live(), MessagesBenchVerb.Create(), PoolBenchVerb.Create(),
     };
@@ -16,10 +16,12 @@ static class BenchVerbs
     static Command Live()
     {
         var json = CommonOptions.Json();
-        var command = new Command("live", "Measure snapshots and merges below a QEMU that writes, beside qemu-img commit and a plain copy.") { json };
+        var command = new Command("live", "Measure snapshots and merges while QEMU writes, compared with qemu-img commit and a plain copy.")
+            { json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
-            Print(await LiveBench.RunAsync(Console.Error.WriteLine, stop), parsed.GetValue(json), ["WHAT", "MEDIAN", "WORST"], one => [one.What, $"{one.Median} {one.Unit}", $"{one.Worst} {one.Unit}"]);
+            Print(await LiveBench.RunAsync(Console.Error.WriteLine, stop), parsed.GetValue(json), ["MEASUREMENT", "MEDIAN", "WORST"],
+                one => [one.What, $"{one.Median} {one.Unit}", $"{one.Worst} {one.Unit}"]);
             return 0;
         }));
         return command;
@@ -27,12 +29,28 @@ static class BenchVerbs
 
     static Command Extend()
     {
-        var lvs = new Option<int>("--lvs") { Description = "logical volumes in the group", DefaultValueFactory = _ => 1000 };
-        var requests = new Option<int>("--requests") { Description = "extends that 64 clients ask for", DefaultValueFactory = _ => 2000 };
-        var single = new Option<int>("--single") { Description = "extends asked for one after the other, before that", DefaultValueFactory = _ => 300 };
-        var guest = new Option<bool>("--guest") { Description = "measure extends that write thresholds of real QEMU guests ask for instead" };
+        var lvs = new Option<int>("--lvs")
+        {
+            Description = "number of logical volumes in the volume group",
+            DefaultValueFactory = _ => 1000,
+        };
+        var requests = new Option<int>("--requests")
+        {
+            Description = "number of extends that 64 concurrent clients request",
+            DefaultValueFactory = _ => 2000,
+        };
+        var single = new Option<int>("--single")
+        {
+            Description = "number of sequential extends to request first",
+            DefaultValueFactory = _ => 300,
+        };
+        var guest = new Option<bool>("--guest")
+        {
+            Description = "instead, measure extends triggered by the write thresholds of real QEMU guests",
+        };
         var json = CommonOptions.Json();
-        var command = new Command("extend", "Measure durable extends: how many a second, and how long one takes.") { lvs, requests, single, guest, json };
+        var command = new Command("extend", "Measure the throughput and latency of durable extends.")
+            { lvs, requests, single, guest, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var asJson = parsed.GetValue(json);
@@ -45,7 +63,7 @@ static class BenchVerbs
             var (volumes, count, singles) = (parsed.GetValue(lvs), parsed.GetValue(requests), parsed.GetValue(single));
             if (volumes is < 1 or > 20000 || count is < 1 or > 100000 || singles is < 1 or > 100000)
             {
-                throw Refusal.Invalid("give 1 to 20000 logical volumes (--lvs) and 1 to 100000 requests (--requests, --single).");
+                throw Refusal.Invalid("specify 1 to 20000 logical volumes (--lvs) and 1 to 100000 requests (--requests, --single).");
             }
             var directory = Directory.CreateTempSubdirectory("spm-bench-").FullName;
             try

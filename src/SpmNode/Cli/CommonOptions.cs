@@ -9,30 +9,39 @@ namespace OvirtSpm.SpmNode.Cli;
 static class CommonOptions
 {
     /// <summary>What may stand for a domain: it says of which kind it is.</summary>
-    public const string Place = "its LUN (a block device, a file standing in for one, or wwid:NAME), its directory, or vg:NAME";
+    public const string Place = "its LUN (a block device, a file used as one, or wwid:NAME), its directory, or vg:NAME";
 
-    public static Option<string> Lun() => new("--lun", "--domain") { Description = "work on the domain itself, without a node: " + Place };
+    public static Option<string> Lun() => new("--lun", "--domain") { Description = "access the domain directly, without a node: " + Place };
 
     public static Option<string[]> Devices(string what) => new("--device")
     {
-        Description = what + ": a path, a directory, or a pattern; several times for several",
+        Description = what + ": a path, a directory, or a pattern; may be repeated",
         DefaultValueFactory = _ => [],
     };
 
-    public static Option<string> Url() => new("--url") { Description = "a node of the pool, e.g. 192.0.2.1:7400; by default SPM_URL, or else the node of this host" };
+    public static Option<string> Url() => new("--url")
+    {
+        Description = "a node of the pool, e.g. 192.0.2.1:7400; defaults to SPM_URL, then to this host's node",
+    };
 
-    public static Option<string> On() => new("--on") { Description = "name or host id of the host that is meant, if it is not the one that is asked" };
+    public static Option<string> On() => new("--on")
+    {
+        Description = "name or host id of the target host, if it is not the one that receives the request",
+    };
 
     public static Option<int?> SectorSize() => new("--sector-size") { Description = "for a file: 512 (default) or 4096" };
 
-    public static Option<bool> Json() => new("--json") { Description = "print JSON; an error is JSON on stderr, with its code" };
+    public static Option<bool> Json() => new("--json") { Description = "print JSON; errors go to stderr as JSON, with their code" };
 
     public static Option<bool> Wait() => new("--wait")
     {
-        Description = "with --domain: when the SPM looks dead, wait until it is proven dead and take over",
+        Description = "with --domain: if the SPM appears dead, wait until it is proven dead and take over",
     };
 
-    public static Option<bool> WaitForDead() => new("--wait") { Description = "when a host in the domain looks dead, wait until it is proven dead" };
+    public static Option<bool> WaitForDead() => new("--wait")
+    {
+        Description = "if a host in the domain appears dead, wait until it is proven dead",
+    };
 
     /// <summary>The node to ask: what --url says, or SPM_URL, or the one of this host.</summary>
     public static string UrlOf(ParseResult parsed, Option<string> url)
@@ -42,7 +51,8 @@ static class CommonOptions
             return TypedAddress.Parse(given);
         }
         var local = LocalNode.Url();
-        Failures.AdviseWhenSilent(local, "That is the node of this host. Name another one with --url or SPM_URL; many commands can also work on the domain itself, with --domain.");
+        Failures.AdviseWhenSilent(local, "That is this host's node. Specify another with --url or SPM_URL; many commands can also access "
+            + "the domain directly, with --domain.");
         return local;
     }
 

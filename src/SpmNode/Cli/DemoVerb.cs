@@ -16,15 +16,24 @@ static class DemoVerb
         };
         var seconds = new Option<int>("--seconds")
         {
-            Description = "how long the guests write, 5 to 3600; the SPM is killed after a third of it",
+            Description = "seconds for which the guests write, 5 to 3600; the SPM is killed after a third of that time",
             DefaultValueFactory = _ => DemoOptions.DefaultSeconds,
         };
-        var lun = new Option<string?>("--lun", "--domain") { Description = "an empty file or block device to use, which is overwritten; with --kind file a directory that gets the domain" };
-        var kind = new Option<string>("--kind") { Description = "block: the domain is on a LUN; file: it is a directory; btrfs, thin: ten machines from one template on this host's own disk, by btrfs or by LVM, and the load that the shared storage does not see", DefaultValueFactory = _ => "block" };
+        var lun = new Option<string?>("--lun", "--domain")
+        {
+            Description = "an empty file or block device, which is overwritten; with --kind file, the directory for the domain",
+        };
+        var kind = new Option<string>("--kind")
+        {
+            Description = "block: a domain on a LUN; file: a domain in a directory; btrfs, thin: ten guests from one template on local "
+                + "storage (btrfs or LVM), showing the load that this keeps off the shared storage",
+            DefaultValueFactory = _ => "block",
+        };
         kind.AcceptOnlyFromAmong("block", "file", "btrfs", "thin");
         var keep = new Option<string?>("--keep") { Description = "keep the LUN and the logs in this directory" };
         var json = new Option<bool>("--json") { Description = "print only the summary, as one line of JSON" };
-        var verb = new Command("demo", "Run several nodes and two guests on this machine, kill the SPM, and check the result with other tools.")
+        var verb = new Command("demo",
+            "Run several nodes and two guests on this machine, kill the SPM, and verify the result with other tools.")
         {
             hosts, seconds, kind, lun, keep, json,
         };

@@ -10,17 +10,24 @@ static class DiskBenchVerb
 {
     public static Command Create()
     {
-        var seconds = new Option<int?>("--seconds") { Description = "for each load on each server (2); with --guests for all of it (60)" };
-        var rounds = new Option<int>("--rounds") { Description = "how often everything is measured; the median counts", DefaultValueFactory = _ => 3 };
-        var guests = new Option<int?>("--guests") { Description = "measure the node's lease beside so many guests that write as fast as they can instead" };
+        var seconds = new Option<int?>("--seconds")
+        {
+            Description = "duration of each workload on each server (2); with --guests, of the whole run (60)",
+        };
+        var rounds = new Option<int>("--rounds") { Description = "number of rounds; the median is reported", DefaultValueFactory = _ => 3 };
+        var guests = new Option<int?>("--guests")
+        {
+            Description = "instead, measure the node's lease while this many guests write at full speed",
+        };
         var json = CommonOptions.Json();
-        var command = new Command("disk", "Measure a guest's disk with fio, beside the bare file, qemu-nbd and nbdkit.") { seconds, rounds, guests, json };
+        var command = new Command("disk", "Measure a guest's disk with fio, compared with the bare file, qemu-nbd and nbdkit.")
+            { seconds, rounds, guests, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var (time, asJson) = (parsed.GetValue(seconds), parsed.GetValue(json));
             if (time is < 1 or > 86400 || parsed.GetValue(rounds) is < 1 or > 99 || parsed.GetValue(guests) is < 1 or > 256)
             {
-                throw Refusal.Invalid("give 1 to 86400 seconds, 1 to 99 rounds and 1 to 256 guests.");
+                throw Refusal.Invalid("specify 1 to 86400 seconds, 1 to 99 rounds and 1 to 256 guests.");
             }
             Action<string> progress = asJson ? _ => { } : Console.Error.WriteLine;
             if (parsed.GetValue(guests) is { } count)
@@ -29,7 +36,7 @@ static class DiskBenchVerb
                 return 0;
             }
             var results = await DiskBench.RunAsync(TimeSpan.FromSeconds(time ?? 2), parsed.GetValue(rounds), progress, stop);
-            BenchVerbs.Print(results, asJson, ["LOAD", "AT ONCE", "SERVER", "A SECOND", "P99", "PROCESSOR FOR EACH", "STOLEN"], result =>
+            BenchVerbs.Print(results, asJson, ["WORKLOAD", "QUEUE DEPTH", "SERVER", "IOPS", "P99", "CPU PER I/O", "CPU STEAL"], result =>
             [
                 $"{SizeText.Format(result.BlockBytes)} {result.Pattern.Replace("rand", "random ", StringComparison.Ordinal)}", $"{result.AtOnce}", result.Server,
                 $"{result.PerSecond}", $"{result.P99Milliseconds} ms", result.ProcessorMicroseconds is { } spent ? $"{spent} µs" : "–", $"{result.StolenPercent} %",

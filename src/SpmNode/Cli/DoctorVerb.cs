@@ -13,9 +13,10 @@ static class DoctorVerb
 
     public static Command Create()
     {
-        var config = new Option<string?>("--config") { Description = "settings of the node; /etc/spm/node.json unless given" };
+        var config = new Option<string?>("--config") { Description = "the node's configuration file; /etc/spm/node.json by default" };
         var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
-        var command = new Command("doctor", "Check this host: its settings, LUN, paths, watchdog, lvm2, clock, and the other hosts. Says what to do. Writes nothing.") { config, url, json };
+        var command = new Command("doctor", "Check this host's settings, LUN, paths, watchdog, lvm2 and clock, and the other hosts, and "
+            + "suggest fixes. Writes nothing.") { config, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             var findings = new List<Finding>();
@@ -29,8 +30,9 @@ static class DoctorVerb
                 findings.Add(File.Exists(parsed.GetValue(config) ?? NodeSettings.DefaultFile)
                     ? MachineCheck.Wrong("settings", wrong.Message)
                     : parsed.GetValue(config) is null && await AnswersAsync(node)
-                    ? new Finding(true, "settings", "there is no file, so only the running node is checked, not this host")
-                    : MachineCheck.Wrong("settings", "this host has none. 'spm init' makes a pool, 'spm join' adds this host to one"));
+                    ? new Finding(true, "settings", "no configuration file, so only the running node is checked, not this host")
+                    : MachineCheck.Wrong("settings",
+                        "this host is not configured. 'spm init' creates a pool, 'spm join' adds this host to one"));
             }
             // The node warns of some of it, too.
             findings.AddRange((await PoolCheck.RunAsync(node)).Where(one => !findings.Exists(known => known.Text == one.Text)).ToList());

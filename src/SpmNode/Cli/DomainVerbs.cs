@@ -15,7 +15,8 @@ static class DomainVerbs
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
 
-    static readonly Option<string[]> devices = CommonOptions.Devices("where the domain's other LUNs are, if not at the path under which they were added");
+    static readonly Option<string[]> devices = CommonOptions.Devices(
+        "location of the domain's other LUNs, if they are no longer at the path under which they were added");
 
     public static Command Create() => new("domain", "Storage domains")
     {
@@ -24,7 +25,10 @@ static class DomainVerbs
 
     static Command AddDevice()
     {
-        var path = new Argument<string>("device") { Description = "an empty LUN; with --url its path on the SPM's host, whose node must have been started with it (--device)" };
+        var path = new Argument<string>("device")
+        {
+            Description = "an empty LUN; with --url, its path on the SPM's host, whose node must have been started with it (--device)",
+        };
         var (where, url, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.Wait());
         var command = new Command("add-device", "Add an empty LUN to a domain.") { path, where, url, wait, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
@@ -32,7 +36,8 @@ static class DomainVerbs
             var target = CommonOptions.Target(parsed, where, url);
             if (target.Lun is { } place)
             {
-                LunAccess.RefuseDirectory(place, "has no devices of its own: make the file system larger, on the server if it is one of the network");
+                LunAccess.RefuseDirectory(place,
+                    "has no devices of its own: grow the file system (on the server, if it is a network file system)");
             }
             var device = LunAccess.NameOf(parsed.GetValue(path)!);
             await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, wait, [device]);
@@ -42,8 +47,10 @@ static class DomainVerbs
                 Output.WriteJson(reply);
                 return 0;
             }
-            Console.WriteLine($"{reply.Path} {(reply.Added ? "added" : "is one of the domain's devices already")}: {SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}");
-            Console.WriteLine("Connect this LUN to every host of the pool. A node looks for it at the same path, and where its --device option says.");
+            Console.WriteLine($"{reply.Path} {(reply.Added ? "added" : "already belongs to the domain")}: "
+                + $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}");
+            Console.WriteLine("Connect this LUN to every host of the pool. "
+                + "Each node looks for it at the same path and at the paths in its --device option.");
             return 0;
         }));
         return command;
@@ -52,7 +59,8 @@ static class DomainVerbs
     static Command Info()
     {
         var (where, url) = (CommonOptions.Lun(), CommonOptions.Url());
-        var command = new Command("info", "Show a domain: space, timeouts, where it lies. With --domain it reads the storage itself, also while nodes run.") { where, url, devices, sectorSize, json };
+        var command = new Command("info", "Show a domain's space, timeouts and location. With --domain, reads the storage directly, "
+            + "even while nodes are running.") { where, url, devices, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var pool = Reader(parsed, where, url);
@@ -65,7 +73,8 @@ static class DomainVerbs
     static Command Check()
     {
         var (where, url) = (CommonOptions.Lun(), CommonOptions.Url());
-        var command = new Command("check", "Check a domain for damage. Writes nothing. With --domain it reads the storage itself, also while nodes run.") { where, url, devices, sectorSize, json };
+        var command = new Command("check", "Check a domain for damage. Writes nothing. With --domain, reads the storage directly, "
+            + "even while nodes are running.") { where, url, devices, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var pool = Reader(parsed, where, url);
@@ -80,8 +89,9 @@ static class DomainVerbs
     static Command Remove()
     {
         var wait = CommonOptions.WaitForDead();
-        var yes = new Option<bool>("--yes") { Description = "required, because every volume of the domain is lost" };
-        var command = new Command("remove", "Remove a domain with all its volumes. Refused while a host uses it.") { lun, devices, sectorSize, yes, wait };
+        var yes = new Option<bool>("--yes") { Description = "required, because all volumes of the domain are destroyed" };
+        var command = new Command("remove", "Remove a domain and all its volumes. Refused while a host uses it.")
+            { lun, devices, sectorSize, yes, wait };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             if (await LunAccess.FinishRemovalAsync(parsed.GetValue(lun)!))
@@ -123,7 +133,7 @@ static class DomainVerbs
             Output.WriteTable(["", ""],
             [
                 ["domain", reply.Domain], .. reply.Description is { } named ? (string[][])[["description", named]] : [],
-                ["kind", $"{reply.Kind}, of this host alone"], ["place", reply.Lun], .. SpaceVerb.Rows(reply.Space),
+                ["kind", $"{reply.Kind}, local to this host"], ["location", reply.Lun], .. SpaceVerb.Rows(reply.Space),
             ]);
             return;
         }
@@ -136,11 +146,13 @@ static class DomainVerbs
             ["space", $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}{(isFile ? "" : $", extents of {SizeText.Format(reply.ExtentSizeBytes)}")}"],
             .. SpaceVerb.Rows(reply.Space).Skip(1),
             ["timeouts", $"T = {reply.IoTimeoutSeconds} s, W = {reply.WatchdogTimeoutSeconds} s"],
-            ["failover", $"at most {reply.FailoverBoundSeconds:0.#} s after a crash of the SPM"],
-            .. (reply.Devices ?? []).Select(device => new[] { "device", $"{device.Path}, {SizeText.Format(device.Bytes)}{(device.Seen ? "" : ", not seen by this host")}" }),
-            .. (reply.Larger ?? []).Select(device => new[] { "larger", $"{device.Path} has room for {SizeText.Format(device.Bytes)} more: 'spm domain resize-device'" }),
+            ["failover", $"at most {reply.FailoverBoundSeconds:0.#} s after an SPM crash"],
+            .. (reply.Devices ?? []).Select(device => new[] { "device",
+                $"{device.Path}, {SizeText.Format(device.Bytes)}{(device.Seen ? "" : ", not visible on this host")}" }),
+            .. (reply.Larger ?? []).Select(device => new[] { "resize",
+                $"{device.Path} can grow by {SizeText.Format(device.Bytes)}: run 'spm domain resize-device'" }),
             ["metadata", isFile ? $"epoch {reply.Epoch}" : $"epoch {reply.Epoch}, seqno {reply.Seqno}, two copies"],
-            ["oVirt", !reply.UsableByOvirt ? "not for oVirt (sector or extent size)"
+            ["oVirt", !reply.UsableByOvirt ? "not compatible with oVirt (sector or extent size)"
                 : $"layout of a version {reply.Version} {reply.Kind} domain{(reply.Adopted ? "" : reply.Version == DomainLimits.Version ? "; not adopted: read only until 'spm domain adopt'" : "; read only")}"],
         ]);
     }

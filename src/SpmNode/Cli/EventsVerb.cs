@@ -16,11 +16,18 @@ static class EventsVerb
     public static Command Create()
     {
         var (lun, url, sectorSize, json) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json());
-        var since = new Option<string?>("--since") { Description = "only what happened since then: 30m, 2h or 3d ago, or a time such as 2026-01-31T08:00Z" };
+        var since = new Option<string?>("--since")
+        {
+            Description = "only events since this time: 30m, 2h or 3d ago, or a timestamp such as 2026-01-31T08:00Z",
+        };
         var kind = new Option<string?>("--kind") { Description = $"only events of this kind: {string.Join(", ", EventKind.All)}" };
-        var limit = new Option<int?>("--limit") { Description = $"the last N events; {EventsRequest.UsualLimit} unless given" };
-        var follow = new Option<bool>("--follow") { Description = "go on with what happens from now on, until stopped; with --json a line for each event" };
-        var command = new Command("events", "What happened to the pool: who was SPM, who took over and why, which guests had to wait. Works without an SPM, too. Writes nothing.")
+        var limit = new Option<int?>("--limit") { Description = $"show the last N events; {EventsRequest.UsualLimit} by default" };
+        var follow = new Option<bool>("--follow")
+        {
+            Description = "keep printing new events until interrupted; with --json, one line per event",
+        };
+        var command = new Command("events", "Show the pool's event log: SPM changes, takeovers and their causes, and guests that had to "
+            + "wait. Works without an SPM. Writes nothing.")
         {
             since, kind, limit, follow, lun, url, sectorSize, json,
         };
@@ -81,7 +88,7 @@ static class EventsVerb
             {
                 // Whoever follows wants to see what comes next, above all now.
                 events = [];
-                var why = silent is TimeoutException ? $"no answer within {Patience.TotalSeconds:0} s" : silent.Message;
+                var why = silent is TimeoutException ? $"no response within {Patience.TotalSeconds:0} s" : silent.Message;
                 if (problem != why)
                 {
                     await Console.Error.WriteLineAsync($"spm: {PlainText.Indented(problem = why)}");
@@ -101,7 +108,7 @@ static class EventsVerb
     }
 
     static string? Kind(string? given) => given is null || EventKind.All.Contains(given)
-        ? given : throw Refusal.Invalid($"there are no events of the kind '{given}': {string.Join(", ", EventKind.All)}.");
+        ? given : throw Refusal.Invalid($"unknown event kind '{given}'. Valid kinds: {string.Join(", ", EventKind.All)}.");
 
     /// <exception cref="Refusal">It is no time.</exception>
     internal static DateTimeOffset? Since(string? given)
@@ -115,6 +122,7 @@ static class EventsVerb
             return DateTimeOffset.UtcNow - ago;
         }
         return DateTimeOffset.TryParse(given, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
-            ? time : throw Refusal.Invalid($"'{given}' is no time: give how long ago it was (30m, 2h, 3d), or a time such as 2026-01-31T08:00Z.");
+            ? time : throw Refusal.Invalid(
+                $"'{given}' is not a valid time: specify an age (30m, 2h, 3d) or a timestamp such as 2026-01-31T08:00Z.");
     }
 }

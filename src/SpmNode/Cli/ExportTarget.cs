@@ -29,7 +29,7 @@ sealed class ExportTarget : IDisposable
         }
         if (File.Exists(target) && !replace)
         {
-            throw Refusal.Conflict($"{target} exists. Give --force to replace it once the export is complete.");
+            throw Refusal.Conflict($"{target} already exists. Use --force to replace it once the export is complete.");
         }
         // A move would put a file in the place of a device's name, which is never what is meant.
         if (File.Exists(target) && ((File.GetAttributes(target) & FileAttributes.ReparsePoint) != 0 || !DeviceOpening.IsFile(target)))
@@ -50,7 +50,8 @@ sealed class ExportTarget : IDisposable
         }
         catch (IOException) when (!replace && File.Exists(target))
         {
-            throw Refusal.Conflict($"another program made {target} while the export ran; it was not replaced. Export again under another name, or with --force.");
+            throw Refusal.Conflict($"another program created {target} during the export; it was not replaced. "
+                + "Export again under another name, or with --force.");
         }
         return target;
     }

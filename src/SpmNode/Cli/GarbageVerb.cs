@@ -12,8 +12,8 @@ static class GarbageVerb
     public static Command Create()
     {
         var (lun, url, sectorSize, json, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json(), CommonOptions.Wait());
-        var yes = new Option<bool>("--yes") { Description = "remove what is proven to be unused; without it the command only lists" };
-        var command = new Command("gc", "List unfinished volumes and unused records, and with --yes remove them.")
+        var yes = new Option<bool>("--yes") { Description = "remove what is proven to be unused; without this option it is only listed" };
+        var command = new Command("gc", "List incomplete volumes and unused records; with --yes, remove them.")
         {
             lun, url, sectorSize, json, wait, yes,
         };
@@ -49,7 +49,7 @@ static class GarbageVerb
     static string Summary(GarbageReply reply, bool collect)
     {
         var provable = reply.Items.Count(item => item.Action is not null);
-        return reply.Items.Count == 0 ? "nothing is left behind"
+        return reply.Items.Count == 0 ? "no garbage found"
             : collect ? $"{reply.Items.Count(item => item.Collected)} of {provable} collected, {reply.Items.Count - provable} only reported"
             : provable == 0 ? $"{reply.Items.Count} only reported; nothing was changed"
             : $"{provable} would be collected with --yes, {reply.Items.Count - provable} only reported; nothing was changed";

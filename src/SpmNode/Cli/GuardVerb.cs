@@ -8,11 +8,11 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm domain guard</c>: keeps a careless lvm2 of any host from changing a domain.</summary>
 static class GuardVerb
 {
-    public static Command Create() => new("guard", "Keep stock lvm2 on every host from changing a domain")
+    public static Command Create() => new("guard", "Prevent stock lvm2 on any host from changing a domain")
     {
-        Verb("on", "Give the volume group a system ID that belongs to no host. Refused for domains that oVirt uses.", on: true),
+        Verb("on", "Set a system ID on the volume group that matches no host. Refused for domains that oVirt uses.", on: true),
         Verb("off", "Remove that system ID.", on: false),
-        Verb("show", "Show whether the guard is on, and which lvm2 commands it stops.", on: null),
+        Verb("show", "Show whether the guard is on, and which lvm2 commands it blocks.", on: null),
     };
 
     static Command Verb(string name, string what, bool? on)
@@ -53,6 +53,6 @@ static class GuardVerb
         ["autoactivation", guard.NoAutoActivation ? "disabled" : "enabled"],
         .. guard.Refused.Select((line, at) => new[] { at == 0 ? "lvm2 refuses" : "", line }),
         .. guard.On ? (string[][])[["lvm2 hides", "lvs, vgs, pvs, vgcfgbackup show it with --foreign; pvck reads it"]] : [],
-        .. guard.NotStopped.Select((line, at) => new[] { at == 0 ? "not stopped" : "", line }),
+        .. guard.NotStopped.Select((line, at) => new[] { at == 0 ? "not blocked" : "", line }),
     ];
 }

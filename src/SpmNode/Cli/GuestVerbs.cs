@@ -14,7 +14,7 @@ static class GuestVerbs
     static readonly Option<string> on = CommonOptions.On();
     static readonly Option<bool> json = CommonOptions.Json();
 
-    public static Command Create() => new("guest", "Guests whose disks a node extends before they are full")
+    public static Command Create() => new("guest", "Guests whose disks a node extends before they fill up")
     {
         Watch(), List(), Forget(), MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
     };
@@ -22,14 +22,22 @@ static class GuestVerbs
     static Command Watch()
     {
         var qmp = new Option<string>("--qmp") { Description = "full path of QEMU's QMP socket", Required = true };
-        var name = new Option<string>("--name") { Description = "a name for people" };
-        var agent = new Option<string>("--agent") { Description = "full path of the socket of QEMU's guest agent, to freeze file systems for snapshots and backups" };
+        var name = new Option<string>("--name") { Description = "display name of the guest" };
+        var agent = new Option<string>("--agent")
+        {
+            Description = "full path of the QEMU guest agent's socket, used to freeze file systems for snapshots and backups",
+        };
         var behavior = new Option<string>("--resume-behavior")
         {
-            Description = "after a storage error: auto_resume (default) continues the guest when the storage is back, leave_paused does not, kill ends it if the storage is away too long",
+            Description = "after a storage error: auto_resume (default) resumes the guest when the storage recovers, leave_paused does "
+                + "not, kill terminates it if the outage lasts too long",
         }.AcceptOnlyFromAmong([.. ResumeBehaviors.Names]);
-        var killAfter = new Option<double?>("--kill-after") { Description = "with kill: how many seconds the guest may be stopped (default 80)" };
-        var command = new Command("watch", "Watch a guest on the node's host: extend its disks, and continue it after a pause. Repeat the command to change the resume behavior.")
+        var killAfter = new Option<double?>("--kill-after")
+        {
+            Description = "with kill: seconds for which the guest may stay paused (default 80)",
+        };
+        var command = new Command("watch", "Watch a guest on the node's host: extend its disks, and resume it after a pause. Repeat the "
+            + "command to change the resume behavior.")
         {
             qmp, name, agent, behavior, killAfter, on, url, json,
         };
@@ -57,8 +65,9 @@ static class GuestVerbs
 
     static Command Forget()
     {
-        var name = new Argument<string>("name") { Description = "as 'spm guest list' shows it" };
-        var command = new Command("forget", "Stop watching a guest. Its disks no longer grow before they are full.") { name, on, url, json };
+        var name = new Argument<string>("name") { Description = "as shown by 'spm guest list'" };
+        var command = new Command("forget", "Stop watching a guest. Its disks are no longer extended before they fill up.")
+            { name, on, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
@@ -76,7 +85,7 @@ static class GuestVerbs
             return;
         }
         var id = VolumeIds.Shorten(guests.SelectMany(guest => guest.Disks).Select(disk => disk.Volume), VolumeIds.AmongSome);
-        Output.WriteTable(["GUEST", "STATE", "VOLUME", "DISK", "ALLOCATED", "WRITTEN", "EXTENDS", "LAST"], guests.SelectMany(guest =>
+        Output.WriteTable(["GUEST", "STATE", "VOLUME", "DISK", "ALLOCATED", "WRITTEN", "EXTENDS", "LAST EXTEND"], guests.SelectMany(guest =>
             guest.Disks.Count == 0
                 ? [[guest.Name, guest.State, "", "", "", "", "", ""]]
                 : guest.Disks.Select(disk => new[]

@@ -13,11 +13,12 @@ static class HostCommands
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string> host = new("HOST") { Description = "name or host id" };
 
-    public static Command Create() => new("host", "Hosts of the pool.") { List(), HandOver(), Prefer(), Maintenance(), ConfirmDead(), Rekey(), HostSetupVerb.Create() };
+    public static Command Create() => new("host",
+        "Hosts of the pool") { List(), HandOver(), Prefer(), Maintenance(), ConfirmDead(), Rekey(), HostSetupVerb.Create() };
 
     static Command List()
     {
-        var list = new Command("list", "The hosts of the pool as a node sees them.") { url, json };
+        var list = new Command("list", "List the hosts of the pool as a node sees them.") { url, json };
         list.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = At(parsed);
@@ -31,7 +32,7 @@ static class HostCommands
                 ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL"],
                 hosts.Select(h => new[]
                 {
-                    $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", not reached" : ""),
+                    $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", unreachable" : ""),
                     $"{h.Generation}", $"{h.SinceSeconds:0.0} s", Wish(h.Preference, h.Maintenance),
                     h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "",
                 }));
@@ -44,15 +45,15 @@ static class HostCommands
 
     static Command HandOver()
     {
-        var to = new Option<string>("--to") { Description = "name or host id of the next SPM; whichever is ready unless given" };
-        var command = new Command("handover", "Let the SPM step down in good order; no request is lost.") { to, url, json };
+        var to = new Option<string>("--to") { Description = "name or host id of the next SPM; by default any host that is ready" };
+        var command = new Command("handover", "Hand over the SPM role gracefully; no request is lost.") { to, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = At(parsed);
             var reply = await node.HandOverAsync(new HandOverRequest(parsed.GetValue(to), null));
             Print(parsed, reply, reply.ToHostId == reply.FromHostId
-                ? $"'{reply.To}' (host id {reply.ToHostId}) is the SPM already"
-                : $"'{reply.To}' (host id {reply.ToHostId}) is SPM after '{reply.From}', {reply.Milliseconds:0} ms later");
+                ? $"'{reply.To}' (host id {reply.ToHostId}) is already the SPM"
+                : $"'{reply.To}' (host id {reply.ToHostId}) took over as SPM from '{reply.From}' in {reply.Milliseconds:0} ms");
             return 0;
         }));
         return command;
@@ -62,10 +63,11 @@ static class HostCommands
     {
         var level = new Option<int>("--level")
         {
-            Description = $"0 (no wish) to {HostRecord.MostPreference}; 50 unless given",
+            Description = $"0 (no preference) to {HostRecord.MostPreference}; 50 by default",
             DefaultValueFactory = _ => 50,
         };
-        var command = new Command("prefer", "Say that a host should rather be SPM than others. It asks for the role, it does not steal it.") { host, level, url, json };
+        var command = new Command("prefer", "Prefer a host as SPM. It requests a handover and never forces one.")
+            { host, level, url, json };
         command.SetAction(parsed => WishAsync(parsed, new HostWishesRequest(parsed.GetValue(level), null)));
         return command;
     }
@@ -74,23 +76,26 @@ static class HostCommands
     {
         var state = new Argument<string>("on|off");
         state.AcceptOnlyFromAmong("on", "off");
-        var command = new Command("maintenance", "A host in maintenance never becomes SPM, and hands over when it is. Survives a restart.") { host, state, url, json };
+        var command = new Command("maintenance", "Set maintenance mode: the host hands over the SPM role if it has it, and never becomes "
+            + "SPM. Persists across restarts.") { host, state, url, json };
         command.SetAction(parsed => WishAsync(parsed, new HostWishesRequest(null, parsed.GetValue(state) == "on")));
         return command;
     }
 
     static Command ConfirmDead()
     {
-        var yes = new Option<string>("--yes") { Description = "the dead host's name, instead of being asked for it" };
-        var command = new Command("confirm-dead", "Say that a machine is off for good: the volumes it had active may then be deleted or used elsewhere.") { host, yes, url, json };
+        var yes = new Option<string>("--yes") { Description = "the dead host's name, to confirm without a prompt" };
+        var command = new Command("confirm-dead", "Confirm that a host is permanently off, "
+            + "so that the volumes active on it can be deleted or used elsewhere.") { host, yes, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = At(parsed);
             var which = parsed.GetValue(host)!;
             var name = parsed.GetValue(yes) ?? Ask(which);
             var reply = await node.ConfirmDeadAsync(which, new ConfirmDeadRequest(name));
-            Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {reply.Cleared.Count} {(reply.Cleared.Count == 1 ? "volume is" : "volumes are")} free again"
-                + (reply.Repaired > 0 ? $", {reply.Repaired} unreadable parts of its map made anew" : ""));
+            Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {reply.Cleared.Count} "
+                + $"{(reply.Cleared.Count == 1 ? "volume" : "volumes")} released"
+                + (reply.Repaired > 0 ? $", {reply.Repaired} unreadable parts of its activation map rebuilt" : ""));
             return 0;
         }));
         return command;
@@ -99,12 +104,14 @@ static class HostCommands
     static Command Rekey()
     {
         var on = CommonOptions.On();
-        var command = new Command("rekey", "Give a host a new key, after somebody may have read the old one. Takes up to half a minute; nothing stops.") { on, url, json };
+        var command = new Command("rekey", "Replace a host's key, e.g. if it may be compromised. Takes up to half a minute, "
+            + "without interrupting service.") { on, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(2)).OnAsync(parsed.GetValue(on));
             var reply = await node.RekeyAsync();
-            Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) has a new key; the old one is not believed any more. If somebody had it, he may know the pool's authority, too: 'spm access ca --renew'");
+            Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) has a new key; the old one is no longer trusted. If the old key "
+                + "was compromised, the pool's CA may be too: run 'spm access ca --renew'");
             return 0;
         }));
         return command;
@@ -122,9 +129,10 @@ static class HostCommands
     {
         if (Console.IsInputRedirected)
         {
-            throw Refusal.Invalid($"say which machine is dead: --yes NAME, with the name of host {host}.");
+            throw Refusal.Invalid($"confirm which host is dead: --yes NAME, with the name of host {host}.");
         }
-        Console.Error.Write($"If the machine of host {host} still runs, its guests' disks will be damaged. Type its name to confirm that it is off: ");
+        Console.Error.Write(
+            $"If host {host} is still running, its guests' disks will be corrupted. Type its name to confirm that it is off: ");
         return Console.ReadLine()?.Trim() ?? "";
     }
 
@@ -141,7 +149,7 @@ static class HostCommands
     /// <summary>A host id that is held is not yet a host.</summary>
     static string State(HostReply host) => host.State is not ("live" or "unknown") ? host.State
         : host.Kind == "joining" ? "joining"
-        : host.Kind == "left" ? "ended while it joined"
+        : host.Kind == "left" ? "exited while joining"
         : host.Kind == "other" ? $"{host.State}, another program"
         : host.State == "unknown" ? "unknown until its next renewal"
         : host.State;

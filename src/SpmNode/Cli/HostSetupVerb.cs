@@ -13,13 +13,18 @@ static class HostSetupVerb
 {
     public static Command Create()
     {
-        var lun = new Option<string[]>("--lun", "--domain") { Description = "a LUN of the pool; repeat it for every LUN, the domain's first one included", DefaultValueFactory = _ => [] };
+        var lun = new Option<string[]>("--lun", "--domain")
+        {
+            Description = "a LUN of the pool; repeat for every LUN, including the domain's first",
+            DefaultValueFactory = _ => [],
+        };
         var root = new Option<string>("--root") { Description = "root of the host's file system, e.g. of a mounted image", DefaultValueFactory = _ => "/" };
         var sectorSize = CommonOptions.SectorSize();
-        var yes = new Option<bool>("--yes") { Description = "write the change; without it the command only shows it" };
+        var yes = new Option<bool>("--yes") { Description = "apply the change; without this option it is only shown" };
         var json = CommonOptions.Json();
-        var undo = new Option<bool>("--undo") { Description = "show how the lines are removed; with --yes remove them" };
-        var command = new Command("setup", "Show the lines in lvmlocal.conf that keep this host's lvm2 away from the pool's LUNs, and with --yes write them.") { lun, root, sectorSize, yes, undo, json };
+        var undo = new Option<bool>("--undo") { Description = "show the removal of the lines; with --yes, remove them" };
+        var command = new Command("setup", "Show the lvmlocal.conf lines that hide the pool's LUNs from this host's lvm2; "
+            + "with --yes, write them.") { lun, root, sectorSize, yes, undo, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             foreach (var given in parsed.GetValue(lun)!)
@@ -30,7 +35,8 @@ static class HostSetupVerb
             var (luns, back) = (Array.ConvertAll(parsed.GetValue(lun)!, LunAccess.PathOf), parsed.GetValue(undo));
             if (luns.Length == 0 != back)
             {
-                throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Give it without --lun." : "give --lun, once for each LUN of the pool.");
+                throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Use it without --lun."
+                    : "specify --lun once for each LUN of the pool.");
             }
             var plan = back ? HostSetup.Undo(folder.Read()) : HostSetup.Plan(folder.Read(), await LvmLuns.LookAsync(luns, parsed.GetValue(sectorSize)));
             var written = plan is HostPlan.Change && parsed.GetValue(yes);
@@ -58,10 +64,10 @@ static class HostSetupVerb
         switch (plan)
         {
             case HostPlan.Nothing nothing:
-                Console.Out.WriteLine($"There is nothing to do: {nothing.Why}.");
+                Console.Out.WriteLine($"Nothing to do: {nothing.Why}.");
                 break;
             case HostPlan.Change change:
-                Console.Out.WriteLine($"--- {path}\n+++ {path}{(change.Local is null ? " (goes away)" : "")}");
+                Console.Out.WriteLine($"--- {path}\n+++ {path}{(change.Local is null ? " (deleted)" : "")}");
                 foreach (var line in change.Removed.Select(line => "-" + line).Concat(change.Added.Select(line => "+" + line)))
                 {
                     Console.Out.WriteLine(line);
@@ -70,8 +76,8 @@ static class HostSetupVerb
                 {
                     Console.Out.WriteLine($"Note: {note}");
                 }
-                Console.Out.WriteLine(!written ? "Nothing was written. Give --yes to do it."
-                    : back ? $"{path} is as it was." : $"{path} is written. 'spm host setup --undo --yes' removes these lines.");
+                Console.Out.WriteLine(!written ? "Nothing was written. Use --yes to proceed."
+                    : back ? $"{path} was restored." : $"{path} was written. 'spm host setup --undo --yes' removes these lines.");
                 break;
         }
     }

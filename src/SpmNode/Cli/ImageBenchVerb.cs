@@ -11,7 +11,11 @@ static class ImageBenchVerb
 {
     public static Command Create()
     {
-        var files = new Argument<string[]>("file") { Description = "qcow2 images; by default a new one of 1 TiB with preallocated metadata", Arity = ArgumentArity.ZeroOrMore };
+        var files = new Argument<string[]>("file")
+        {
+            Description = "qcow2 images; by default a new 1 TiB image with preallocated metadata",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var json = CommonOptions.Json();
         var command = new Command("image", "Compare 'spm image end' with 'qemu-img check'.") { files, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>

@@ -26,11 +26,11 @@ sealed record ImageInfoReply(
         }
         if (header.IsDirty)
         {
-            problems.Add("it was not closed properly; QEMU repairs its reference counts when it opens it for writing");
+            problems.Add("it was not closed cleanly; QEMU repairs its reference counts when it opens it for writing");
         }
         if (header.IsCorrupt)
         {
-            problems.Add("QEMU marked it as damaged and does not write to it any more; run 'qemu-img check'");
+            problems.Add("QEMU marked it as corrupt and no longer writes to it; run 'qemu-img check'");
         }
         return new ImageInfoReply(
             header.VirtualSizeBytes, area.SizeBytes, header.Version, header.ClusterBytes, header.RefcountBits, header.Compatible.HasFlag(Qcow2Compatible.LazyRefcounts),

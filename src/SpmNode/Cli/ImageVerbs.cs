@@ -33,7 +33,8 @@ static class ImageVerbs
             ["file size", SizeText.Format(reply.FileSizeBytes)],
             ["format", $"version {reply.Version}, clusters of {SizeText.Format(reply.ClusterSizeBytes)}, refcounts of {reply.RefcountBits} bits"],
             ["features", string.Join(", ", Features(reply).DefaultIfEmpty("none"))],
-            ["backing file", reply.BackingFile is null ? "none" : $"{reply.BackingFile} ({reply.BackingFormat ?? "format not said"}), not opened"],
+            ["backing file", reply.BackingFile is null ? "none"
+                : $"{reply.BackingFile} ({reply.BackingFormat ?? "format not specified"}), not opened"],
             ["data file", reply.DataFile is null ? "none" : reply.DataFile + ", not opened"],
             ["snapshots", $"{reply.Snapshots}"],
             .. reply.Bitmaps.Select(bitmap => new[] { "bitmap", $"{bitmap.Name}, granularity {SizeText.Format(bitmap.GranularityBytes)}" }),
@@ -47,8 +48,11 @@ static class ImageVerbs
         var optional = new Argument<string?>("file") { Description = file.Description, Arity = ArgumentArity.ZeroOrOne };
         var lun = CommonOptions.Lun();
         var sectorSize = CommonOptions.SectorSize();
-        var volume = new Option<string?>("--volume") { Description = "uuid, unique prefix of it, or alias; 'all' (the default) for every cow volume" };
-        var command = new Command("end", "Show where the used part of an image ends: of a file, or of volumes on a LUN (--lun).")
+        var volume = new Option<string?>("--volume")
+        {
+            Description = "UUID, unique UUID prefix, or alias; 'all' (the default) for every cow volume",
+        };
+        var command = new Command("end", "Show the end offset of the used part of an image: a file, or volumes on a LUN (--lun).")
         {
             optional, lun, volume, sectorSize, json,
         };
@@ -60,12 +64,14 @@ static class ImageVerbs
                 return 0;
             }),
             (null, { } path) => await EndsAsync(path, parsed.GetValue(sectorSize), parsed.GetValue(volume), parsed.GetValue(json)),
-            _ => throw Refusal.Invalid("give either a file, or --lun and --volume."),
+            _ => throw Refusal.Invalid("specify either a file, or --lun and --volume."),
         }));
         return command;
     }
 
-    static Command Check() => OnFile("check", "Compare the tables of an image with its reference counts. Writes nothing; exit code 1 if the image is damaged.", async (area, parsed) =>
+    static Command Check() => OnFile("check", "Compare the tables of an image with its reference counts. Writes nothing; "
+        + "exit code 1 if the image is corrupt.",
+        async (area, parsed) =>
     {
         var report = await Qcow2Check.RunAsync(area);
         if (parsed.GetValue(json))
@@ -84,7 +90,8 @@ static class ImageVerbs
         return report.Corruptions == 0 ? 0 : 1;
     });
 
-    static Command Map() => OnFile("map", "List which parts of the virtual disk an image holds, and where.", async (area, parsed) =>
+    static Command Map() => OnFile("map", "List which ranges of the virtual disk are allocated in an image, and at which offsets.",
+        async (area, parsed) =>
     {
         var image = await Qcow2Image.OpenAsync(area);
         var (asJson, separator) = (parsed.GetValue(json), "[");
@@ -104,7 +111,8 @@ static class ImageVerbs
 
     static async Task<int> EndsAsync(string path, int? sectorSize, string? volume, bool asJson)
     {
-        LunAccess.RefuseDirectory(path, "has each volume in a file: 'spm image end FILE' reads one, and 'spm volume info' names it");
+        LunAccess.RefuseDirectory(path,
+            "stores each volume in a file: 'spm volume info' shows its path, and 'spm image end FILE' reads it");
         using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
         var view = await new LunReader(lun).ViewAsync();
         var ends = await new DomainImages(view, await LunReader.UsersAsync(view.Domain)).EndsAsync(volume is null or "all" ? null : volume);
@@ -131,7 +139,8 @@ static class ImageVerbs
             }
             else if (end.ActiveOn.Count > 0)
             {
-                await Console.Error.WriteLineAsync($"spm: {end.Volume} is open on {string.Join(", ", end.ActiveOn)}: QEMU may not have written everything yet, so the image can end later than shown.");
+                await Console.Error.WriteLineAsync($"spm: {end.Volume} is open on {string.Join(", ", end.ActiveOn)}: QEMU may not have "
+                    + "flushed everything yet, so the real end offset can be higher than shown.");
             }
         }
         return ends.Any(end => end.Problem is not null) ? 1 : 0;
@@ -184,9 +193,9 @@ static class ImageVerbs
 
     static string Advice(Qcow2Fault fault) => fault switch
     {
-        Qcow2Fault.NotQcow2 => "Give the format in which it was made.",
-        Qcow2Fault.Truncated => "The end of the file is missing. Copy it again; nothing was changed.",
-        Qcow2Fault.UnknownVersion or Qcow2Fault.UnknownFeature => "Use the version of QEMU that made it.",
+        Qcow2Fault.NotQcow2 => "Specify the format in which it was created.",
+        Qcow2Fault.Truncated => "The file is truncated. Copy it again; nothing was changed.",
+        Qcow2Fault.UnknownVersion or Qcow2Fault.UnknownFeature => "Use the version of QEMU that created it.",
         _ => "Run 'qemu-img check' on it; nothing was changed.",
     };
 }

@@ -8,20 +8,37 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm init</c> and <c>spm join</c>: from a machine to a host of a pool.</summary>
 static class InitVerbs
 {
-    static readonly Option<string?> name = new("--name") { Description = "what this host is called in the pool; the machine's name unless given" };
-    static readonly Option<string?> address = new("--address") { Description = "at which other hosts find this one: ADDRESS or ADDRESS:PORT" };
-    static readonly Option<string?> watchdog = new("--watchdog") { Description = "none, wdmd, or a device such as /dev/watchdog; what this host has unless given" };
-    static readonly Option<string> config = new("--config") { Description = "where the settings go", DefaultValueFactory = _ => NodeSettings.DefaultFile };
+    static readonly Option<string?> name = new("--name") { Description = "this host's name in the pool; the host name by default" };
+    static readonly Option<string?> address = new("--address")
+    {
+        Description = "address at which other hosts reach this one: ADDRESS or ADDRESS:PORT",
+    };
+    static readonly Option<string?> watchdog = new("--watchdog")
+    {
+        Description = "none, wdmd, or a device such as /dev/watchdog; detected by default",
+    };
+    static readonly Option<string> config = new("--config")
+    {
+        Description = "configuration file to write",
+        DefaultValueFactory = _ => NodeSettings.DefaultFile,
+    };
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
-    static readonly Option<bool> yes = new("--yes") { Description = "do it without asking" };
+    static readonly Option<bool> yes = new("--yes") { Description = "do not prompt for confirmation" };
     static readonly Option<bool> json = CommonOptions.Json();
 
     public static Command Init()
     {
-        var lun = new Option<string?>("--lun", "--domain") { Description = "an empty LUN that every host will have; the only one there is unless given" };
-        var ioTimeout = new Option<int>("--io-timeout") { Description = "how long one I/O may take, in seconds", DefaultValueFactory = _ => 10 };
-        var watchdogTimeout = new Option<int>("--watchdog-timeout") { Description = "within how many seconds a watchdog resets a host that hangs; 0 without watchdogs (unsafe)", DefaultValueFactory = _ => 60 };
-        var command = new Command("init", "Make a pool, with this machine as its first host. Shows what it would do, and asks.")
+        var lun = new Option<string?>("--lun", "--domain")
+        {
+            Description = "an empty LUN that every host will share; optional if there is only one",
+        };
+        var ioTimeout = new Option<int>("--io-timeout") { Description = "I/O timeout in seconds", DefaultValueFactory = _ => 10 };
+        var watchdogTimeout = new Option<int>("--watchdog-timeout")
+        {
+            Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe)",
+            DefaultValueFactory = _ => 60,
+        };
+        var command = new Command("init", "Create a pool with this machine as its first host. Shows the plan and prompts for confirmation.")
         {
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, config, sectorSize, yes, json,
         };
@@ -33,7 +50,8 @@ static class InitVerbs
     public static Command Join()
     {
         var lun = new Option<string>("--lun", "--domain") { Description = "the pool's LUN", Required = true };
-        var command = new Command("join", "Make this machine a host of a pool. Shows what it would do, and asks.") { lun, name, address, watchdog, config, sectorSize, yes, json };
+        var command = new Command("join", "Add this machine to a pool as a host. Shows the plan and prompts for confirmation.")
+            { lun, name, address, watchdog, config, sectorSize, yes, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun))))));
         return command;
     }
@@ -46,7 +64,9 @@ static class InitVerbs
     {
         if (given is not null)
         {
-            LunAccess.RefuseDirectory(given, $"needs nothing on a host but the settings of its node. Write \"domain\" and \"listen\" into {NodeSettings.DefaultFile} on each host and start the service; 'spm domain create --kind file' makes the domain, once");
+            LunAccess.RefuseDirectory(given, "needs no host setup other than the node's settings. Set \"domain\" and \"listen\" in "
+                + $"{NodeSettings.DefaultFile} on each host and start the service; "
+                + "run 'spm domain create --kind file' once to create the domain");
         }
         return given;
     }
@@ -70,8 +90,8 @@ static class InitVerbs
         else
         {
             Console.Out.WriteLine(
-                !isWanted ? "Nothing was done. Give --yes to do it."
-                : $"{(plan.HasUnit ? "This host is in the pool." : $"Start the node: {plan.Start}")}\nEvery other host: {next}");
+                !isWanted ? "Nothing was done. Use --yes to proceed."
+                : $"{(plan.HasUnit ? "This host is in the pool." : $"Start the node: {plan.Start}")}\nOn every other host: {next}");
         }
         return 0;
     }
@@ -82,7 +102,7 @@ static class InitVerbs
         {
             return false;
         }
-        Console.Error.Write("Do this? [y/N] ");
+        Console.Error.Write("Proceed? [y/N] ");
         return Console.ReadLine()?.Trim() is "y" or "Y" or "yes";
     }
 }

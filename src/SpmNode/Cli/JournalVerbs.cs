@@ -15,7 +15,8 @@ static class JournalVerbs
     static Command Show()
     {
         var (lun, url, sectorSize, json) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json());
-        var command = new Command("show", "Show operations that are under way, answers that are kept, and damage. Writes nothing.") { lun, url, sectorSize, json };
+        var command = new Command("show", "Show operations in progress, stored replies, and damage. Writes nothing.")
+            { lun, url, sectorSize, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
@@ -39,7 +40,7 @@ static class JournalVerbs
             ["predecessor ended", journal.PredecessorEnd ?? "–"],
             ["last commit", journal.LastCommit is { } last ? $"epoch {last.Epoch}, seqno {last.Seqno}{(last.TookEffect ? "" : ", did not take effect")}" : "–"],
             ["open operations", $"{journal.Open.Count}"],
-            ["kept answers", $"{journal.KeptAnswers}"],
+            ["stored replies", $"{journal.KeptAnswers}"],
         ]);
         var id = VolumeIds.Shorten(journal.Open.Select(o => o.Volume).Concat(journal.LastAnswers.Select(a => a.Volume)), VolumeIds.AmongSome);
         if (journal.Open.Count > 0)

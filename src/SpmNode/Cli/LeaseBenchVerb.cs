@@ -10,15 +10,23 @@ static class LeaseBenchVerb
 {
     public static Command Create()
     {
-        var renewals = new Option<int>("--renewals") { Description = "average over so many renewals, one every 2.5 s", DefaultValueFactory = _ => 8 };
+        var renewals = new Option<int>("--renewals")
+        {
+            Description = "number of renewals to average over, one every 2.5 s",
+            DefaultValueFactory = _ => 8,
+        };
         var scale = new Option<int[]>("--scale")
         {
-            Description = "measure the processor time of one process that renews so many leases instead, e.g. --scale 50 100 200",
+            Description = "instead, measure the CPU time of one process that renews this many leases, e.g. --scale 50 100 200",
             AllowMultipleArgumentsPerToken = true,
         };
-        var seconds = new Option<int>("--seconds") { Description = "with --scale: how long each number is measured", DefaultValueFactory = _ => 15 };
+        var seconds = new Option<int>("--seconds")
+        {
+            Description = "with --scale: duration of each measurement",
+            DefaultValueFactory = _ => 15,
+        };
         var json = CommonOptions.Json();
-        var command = new Command("lease", "Count the I/O of one lease renewal, acquisition and release, beside sanlock's.")
+        var command = new Command("lease", "Count the I/O of one lease renewal, acquisition and release, compared with sanlock.")
         {
             renewals, scale, seconds, json,
         };
@@ -35,7 +43,7 @@ static class LeaseBenchVerb
             var (count, holders, duration) = (parsed.GetValue(renewals), parsed.GetValue(scale) ?? [], parsed.GetValue(seconds));
             if (count is < 1 or > 1000 || duration is < 5 or > 600 || holders.Any(number => number is < 1 or > 2000))
             {
-                throw Refusal.Invalid("give 1 to 1000 renewals, 1 to 2000 leases (--scale) and 5 to 600 seconds.");
+                throw Refusal.Invalid("specify 1 to 1000 renewals, 1 to 2000 leases (--scale) and 5 to 600 seconds.");
             }
             var directory = Directory.CreateTempSubdirectory("spm-bench-").FullName;
             try
@@ -68,11 +76,13 @@ static class LeaseBenchVerb
         }
         Output.WriteTable(["", "READS", "WRITES", "BYTES READ", "BYTES WRITTEN"], [.. Rows("spm", result.Ours), .. result.Sanlock is { } peer ? Rows("sanlock", peer) : []]);
         Console.Out.WriteLine();
-        Console.Out.WriteLine($"spm needs {result.RenewalMilliseconds} ms to renew, {result.AcquireMilliseconds} ms to acquire, {result.ReleaseMilliseconds} ms to release");
+        Console.Out.WriteLine($"spm takes {result.RenewalMilliseconds} ms to renew, {result.AcquireMilliseconds} ms to acquire, "
+            + $"{result.ReleaseMilliseconds} ms to release");
         Console.Out.WriteLine($"sanlock: {result.SanlockCounted}");
         if (result.NotMoreIosThanSanlock is { } held)
         {
-            Console.Out.WriteLine(held ? "spm needs no more requests than sanlock for each" : "spm needs MORE requests than sanlock");
+            Console.Out.WriteLine(held ? "spm needs no more requests than sanlock for any operation"
+                : "spm needs MORE requests than sanlock");
         }
     }
 

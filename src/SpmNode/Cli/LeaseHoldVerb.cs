@@ -20,14 +20,15 @@ static class LeaseHoldVerb
     const string Help = """
         Run a command only while a lease is held.
 
-        The command runs in a session of its own. SPM_LEASE_NAME and SPM_LEASE_VERSION (grows with every change of hands) are set for it.
-        When the lease cannot be renewed, with T = 1 s for the host ids of verbs and 8 T = 8 s of life after each renewal:
+        The command runs in its own session, with SPM_LEASE_NAME and SPM_LEASE_VERSION (increases with each change of holder) set.
+        If the lease cannot be renewed (T = 1 s for the host ids that commands use; each renewal is valid for 8 T = 8 s):
           5 T after the last renewal  SIGTERM to its process group
           7 T                         SIGKILL
-          8 T and the watchdog time   another host may have the lease
-        It is killed, too, when this program is killed or stopped. Processes it leaves behind keep the lease until they end.
-        Exit code: the command's own (128 + n: ended by signal n) · 125 the lease was lost or could not be watched, the command was ended ·
-        124 the lease was not taken, the command never ran · 126, 127 the command cannot be run, is not there.
+          8 T + watchdog timeout      another host may acquire the lease
+        The command is also killed if this program is killed or stopped. Processes it leaves behind hold the lease until they exit.
+        Exit code: the command's own (128 + n: terminated by signal n) ·
+        125 the lease was lost or could not be monitored, and the command was terminated ·
+        124 the lease was not acquired, and the command never ran · 126, 127 the command cannot be executed, was not found.
         """;
 
     public static Command Create(Option<string> lun, Option<int?> sectorSize)
@@ -35,9 +36,13 @@ static class LeaseHoldVerb
         var name = LeaseVerbs.Name();
         var wait = new Option<string?>("--wait")
         {
-            Description = "wait while another host holds the lease: for ever, or for so many seconds", Arity = ArgumentArity.ZeroOrOne,
+            Description = "wait while another host holds the lease: indefinitely, or for this many seconds",
+                Arity = ArgumentArity.ZeroOrOne,
         };
-        var json = new Option<bool>("--json") { Description = "report what happens to the lease as JSON lines on stderr; stdout belongs to the command" };
+        var json = new Option<bool>("--json")
+        {
+            Description = "report lease events as JSON lines on stderr; stdout is left to the command",
+        };
         var words = new Argument<string[]>("command") { Description = "after --: the program and its arguments", Arity = ArgumentArity.OneOrMore };
         var command = new Command("hold", Help) { lun, name, wait, sectorSize, json, words };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
@@ -62,7 +67,8 @@ static class LeaseHoldVerb
         }
         catch (Exception failed) when (failed is Refusal or IOException or OperationCanceledException)
         {
-            tell(started ? "failed" : "not-taken", failed is OperationCanceledException && !started ? "stopped before the lease was taken" : failed.Message);
+            tell(started ? "failed" : "not-taken",
+                failed is OperationCanceledException && !started ? "interrupted before the lease was acquired" : failed.Message);
             return started ? Lost : NotTaken;
         }
     }
@@ -83,7 +89,7 @@ static class LeaseHoldVerb
         var kept = await lease.ReleaseAsync();
         if (code is null)
         {
-            events.Tell("lost", "the lease was lost and the command was ended");
+            events.Tell("lost", "the lease was lost and the command was terminated");
         }
         if (kept is { } why)
         {
@@ -108,7 +114,7 @@ static class LeaseHoldVerb
         }
         return double.TryParse(seconds.TrimEnd('s'), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number is > 0 and < 86400 * 1000.0
             ? TimeSpan.FromSeconds(number)
-            : throw Refusal.Invalid($"'--wait {seconds}': give a number of seconds, or nothing to wait for ever.");
+            : throw Refusal.Invalid($"'--wait {seconds}': specify a number of seconds, or no value to wait indefinitely.");
     }
 
     sealed class HoldEvents(string name, bool asJson)

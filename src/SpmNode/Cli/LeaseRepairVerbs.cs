@@ -14,8 +14,8 @@ static class LeaseRepairVerbs
     public static Command Release(Option<string> lun, Option<int?> sectorSize, Option<bool> json)
     {
         var name = LeaseVerbs.Name();
-        var wait = new Option<bool>("--wait") { Description = "when the holder looks dead, wait until it is proven dead" };
-        var command = new Command("release", "Free a lease whose holder is dead.") { lun, name, sectorSize, wait, json };
+        var wait = new Option<bool>("--wait") { Description = "if the holder appears dead, wait until it is proven dead" };
+        var command = new Command("release", "Release a lease whose holder is dead.") { lun, name, sectorSize, wait, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
@@ -42,10 +42,14 @@ static class LeaseRepairVerbs
 
     public static Command Repair(Option<string> lun, Option<int?> sectorSize, Option<bool> json)
     {
-        var name = new Option<string?>("--name") { Description = "of the lease; without it the SPM lease" };
-        var yes = new Option<bool>("--yes") { Description = "write the sectors; without it the command only shows them" };
-        var wait = new Option<bool>("--wait") { Description = "when a host whose sector is damaged looks dead, wait until it is proven dead" };
-        var command = new Command("repair", "Show damaged sectors of a lease, and with --yes rewrite them. Their hosts must have stopped or be proven dead.")
+        var name = new Option<string?>("--name") { Description = "lease name; the SPM lease by default" };
+        var yes = new Option<bool>("--yes") { Description = "rewrite the sectors; without this option they are only shown" };
+        var wait = new Option<bool>("--wait")
+        {
+            Description = "if a host whose sector is damaged appears dead, wait until it is proven dead",
+        };
+        var command = new Command("repair",
+            "Show the damaged sectors of a lease; with --yes, rewrite them. Their hosts must be stopped or proven dead.")
         {
             lun, name, sectorSize, yes, wait, json,
         };
@@ -98,13 +102,13 @@ static class LeaseRepairVerbs
             {
                 foreach (var holder in await repair.HoldersAsync(fault.Hosts))
                 {
-                    Console.Out.WriteLine($"  {holder.Name} is in use: stop that host first, or let --wait prove it dead");
+                    Console.Out.WriteLine($"  {holder.Name} is in use: stop that host first, or use --wait until it is proven dead");
                 }
             }
         }
         if (faults.Count > 0 && !written)
         {
-            Console.Out.WriteLine("Nothing was written. Give --yes to do it.");
+            Console.Out.WriteLine("Nothing was written. Use --yes to proceed.");
         }
     }
 }

@@ -16,11 +16,19 @@ static class LeaseVerbs
     static readonly RequestIds ids = new(0, Guid.NewGuid());
 
     /// <summary>For verbs that hold a lease or write one sector of it: they are hosts of their own, beside running nodes.</summary>
-    static readonly Option<string> held = new("--lun", "--domain") { Description = "the domain: " + CommonOptions.Place + "; nodes may run meanwhile", Required = true };
+    static readonly Option<string> held = new("--lun", "--domain")
+    {
+        Description = "the domain: " + CommonOptions.Place + "; nodes may be running",
+        Required = true,
+    };
 
-    public static Option<string> Name() => new("--name") { Description = "of the lease: 1 to 48 letters, digits, '-', '_' and '.'", Required = true };
+    public static Option<string> Name() => new("--name")
+    {
+        Description = "lease name: 1 to 48 letters, digits, '-', '_' and '.'",
+        Required = true,
+    };
 
-    public static Command Create() => new("lease", "Leases on the LUN: of the hosts and the SPM (show), and those that you name")
+    public static Command Create() => new("lease", "Leases on the LUN: host and SPM leases (show), and named leases")
     {
         Show(), CreateLease(), List(), LeaseHoldVerb.Create(held, sectorSize), LeaseRepairVerbs.Release(held, sectorSize, json),
         LeaseRepairVerbs.Repair(held, sectorSize, json), RebuildIndex(),
@@ -29,11 +37,13 @@ static class LeaseVerbs
     static Command CreateLease()
     {
         var name = Name();
-        return Verb("create", "Make a named lease.", writes: true, (parsed, pool) => AskAsync(
-            parsed, pool, new CreateLeaseRequest(parsed.GetValue(name)!, ids.Next()), made => Console.Out.WriteLine($"made the lease '{made.Name}' at byte {made.OffsetBytes} of the volume 'xleases'")), name);
+        return Verb("create", "Create a named lease.", writes: true, (parsed, pool) => AskAsync(
+            parsed, pool, new CreateLeaseRequest(parsed.GetValue(name)!, ids.Next()), made => Console.Out.WriteLine(
+                $"created the lease '{made.Name}' at byte {made.OffsetBytes} of the volume 'xleases'")), name);
     }
 
-    static Command RebuildIndex() => Verb("rebuild-index", "Make the index of named leases again from the leases on the LUN.", writes: true, async (parsed, pool) =>
+    static Command RebuildIndex() => Verb("rebuild-index", "Rebuild the index of named leases from the leases on the LUN.",
+        writes: true, async (parsed, pool) =>
     {
         var (names, unnamed) = await pool.AskAsync(new RebuildLeasesRequest());
         if (parsed.GetValue(json))
@@ -42,7 +52,8 @@ static class LeaseVerbs
         }
         else
         {
-            Console.Out.WriteLine($"the index names {names.Count} {(names.Count == 1 ? "lease" : "leases")}{(names.Count > 0 ? ": " : "")}{string.Join(", ", names)}");
+            Console.Out.WriteLine($"the index lists {names.Count} "
+                + $"{(names.Count == 1 ? "lease" : "leases")}{(names.Count > 0 ? ": " : "")}{string.Join(", ", names)}");
         }
         foreach (var problem in unnamed)
         {
@@ -53,7 +64,7 @@ static class LeaseVerbs
 
     static Command List() => Verb("list", "List the named leases with their holders and versions.", writes: false, (parsed, pool) => AskAsync(parsed, pool, new ListLeasesRequest(), leases =>
     {
-        Output.WriteTable(["LEASE", "STATE", "HOLDER", "VERSION", "AT"], leases.Select(lease => new[]
+        Output.WriteTable(["LEASE", "STATE", "HOLDER", "VERSION", "OFFSET"], leases.Select(lease => new[]
         {
             lease.Name, lease.State, lease.OwnerId is { } id ? $"{(lease.OwnerName is null ? "" : $"{lease.OwnerName}, ")}host id {id}" : "", $"{lease.Version}", $"{lease.OffsetBytes}",
         }));

@@ -14,15 +14,19 @@ static class LoopDisk
     {
         if (readOnly)
         {
-            throw Refusal.Unsupported("a loop device is for writing. Leave --read-only out; 'mount -o ro' reads a file system on it.");
+            throw Refusal.Unsupported(
+                "a loop device is always attached read-write. Omit --read-only; 'mount -o ro' mounts a file system on it read-only.");
         }
         if (await node.AskAsync(new GetDomainRequest()) is not { Kind: "file" })
         {
-            throw Refusal.Unsupported("--as loop is for domains in a directory. Volumes of a LUN are block devices where the node runs with '--activation dm'.");
+            throw Refusal.Unsupported(
+                "--as loop applies only to file domains. Volumes on a LUN are block devices if the node runs with '--activation dm'.");
         }
         if (await node.AskAsync(new GetVolumeRequest(volume)) is { Format: not "raw" } other)
         {
-            throw Refusal.Unsupported($"volume {other.Volume} has the format {other.Format}: a tool would see the image, not the disk, and overwrite it. 'qemu-nbd --connect' gives such a disk as a block device; 'spm volume export --format raw' makes a copy.");
+            throw Refusal.Unsupported($"volume {other.Volume} has the format {other.Format}: a tool would see the image instead of the "
+                + "disk, and overwrite it. 'qemu-nbd --connect' attaches such a disk as a block device; "
+                + "'spm volume export --format raw' creates a raw copy.");
         }
         var active = await node.ActivateAsync(volume, readOnly: false, exclusive);
         if (LoopDevice.Of(active.Socket) is [var before, ..])
@@ -33,12 +37,13 @@ static class LoopDisk
         {
             using var file = File.OpenHandle(active.Socket, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
             return ImageLocks.TryTakeAll(file) ? LoopDevice.AttachForGood(file, active.Socket, (await node.AskAsync(new GetDomainRequest())).SectorSize)
-                : throw Refusal.Conflict($"volume {active.Volume} is open in a program. End that first.");
+                : throw Refusal.Conflict($"volume {active.Volume} is open in another program. Stop that program first.");
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             await node.DeactivateAsync(volume, force: false);
-            throw Refusal.Unavailable($"volume {active.Volume} is no loop device: {failed.Message}. It is attached on the host where the command runs, as root.");
+            throw Refusal.Unavailable($"volume {active.Volume} was not attached as a loop device: {failed.Message}. Attaching requires "
+                + "root, and takes place on the host where the command runs.");
         }
     }
 

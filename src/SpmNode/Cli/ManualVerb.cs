@@ -9,12 +9,13 @@ static class ManualVerb
 {
     public static Command Create()
     {
-        var directory = new Argument<string>("DIRECTORY") { Description = "such as /usr/local/share, or ~/.local/share for yourself" };
-        var verb = new Command("manual", "Write manual pages, completion for bash, zsh and fish, and an example of node.json. The Debian package has them.") { directory };
+        var directory = new Argument<string>("DIRECTORY") { Description = "e.g. /usr/local/share, or ~/.local/share for the current user" };
+        var verb = new Command("manual", "Write the manual pages, completions for bash, zsh and fish, and an example node.json. "
+            + "The Debian package includes them.") { directory };
         verb.SetAction(parsed => SpmCommand.GuardAsync(() =>
         {
             var written = Write(SpmCommand.Create(), parsed.GetValue(directory)!);
-            Console.Out.WriteLine($"{written} files written below {parsed.GetValue(directory)}");
+            Console.Out.WriteLine($"{written} files written under {parsed.GetValue(directory)}");
             return Task.FromResult(0);
         }));
         return verb;

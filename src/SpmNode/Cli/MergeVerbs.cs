@@ -13,9 +13,13 @@ static class MergeVerbs
 
     public static Option[] Options => [pull, speed];
 
-    public static Refusal PullNeedsGuest => Refusal.Conflict("--pull is done by the QEMU of a running guest. Leave it out; 'spm volume create --from' makes a copy without parents.");
+    public static Refusal PullNeedsGuest => Refusal.Conflict(
+        "--pull needs the QEMU of a running guest. Omit it; 'spm volume create --from' creates a copy without parents.");
 
-    public static Option<bool> Pull() => new("--pull") { Description = "while a guest runs: write the lower volume into the upper one instead; also from a template, which stays" };
+    public static Option<bool> Pull() => new("--pull")
+    {
+        Description = "with a running guest: merge the lower volume into the upper one instead; also works from a template, which is kept",
+    };
 
     public static async Task<VolumeReply> RunAsync(IStoragePool pool, ParseResult parsed, VolumeChange change, bool asJson, CancellationToken stop)
     {
@@ -28,7 +32,8 @@ static class MergeVerbs
         while (change is VolumeChange.Collapse && merged.Parent is not null)
         {
             merged = await RunningGuest.TryChangeAsync(url, work with { Disks = [merged.Volume], ExpectedGeneration = null }, asJson, stop)
-                ?? throw Refusal.Conflict($"the guest ended between two merges. 'spm volume collapse {merged.Volume}' does the rest.");
+                ?? throw Refusal.Conflict(
+                    $"the guest exited between two merges. 'spm volume collapse {merged.Volume}' completes the rest.");
         }
         return merged;
     }

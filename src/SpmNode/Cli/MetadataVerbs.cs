@@ -27,12 +27,13 @@ static class MetadataVerbs
         return command;
     }
 
-    const string NoGroup = "has no volume group: what its volumes are stands in the files images/*/*.meta. 'spm domain check' reads them, and a backup of the directory has them";
+    const string NoGroup = "has no volume group: its volumes are described in the files images/*/*.meta. 'spm domain check' reads them, "
+        + "and a backup of the directory includes them";
 
     static Command Dump()
     {
         var luns = Luns();
-        var output = new Option<string?>("--output") { Description = "write it to this new file instead of stdout" };
+        var output = new Option<string?>("--output") { Description = "write to this new file instead of stdout" };
         var command = new Command("dump", "Print the current metadata text. vgcfgrestore and 'spm metadata restore' accept it.") { luns, output, sectorSize };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(() => OnAsync(parsed, luns, async devices =>
         {
@@ -61,10 +62,14 @@ static class MetadataVerbs
     static Command Restore()
     {
         var lun = new Option<string>("--lun", "--domain") { Description = "the domain's LUN", Required = true };
-        var from = new Option<string>("--file") { Description = "a file that 'spm metadata dump' or vgcfgbackup wrote", Required = true };
-        var yes = new Option<bool>("--yes") { Description = "required, because volumes that were made later are lost, and deleted ones come back with other content" };
+        var from = new Option<string>("--file") { Description = "a file written by 'spm metadata dump' or vgcfgbackup", Required = true };
+        var yes = new Option<bool>("--yes")
+        {
+            Description = "required, because volumes created since then are lost, and deleted ones reappear with different content",
+        };
         var wait = CommonOptions.WaitForDead();
-        var command = new Command("restore", "Make a saved metadata text of a domain current again. Refused while a host uses the domain or a volume is active.") { lun, from, yes, wait, sectorSize };
+        var command = new Command("restore", "Restore a domain's metadata from a saved text. "
+            + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, wait, sectorSize };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             LunAccess.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
@@ -72,7 +77,8 @@ static class MetadataVerbs
             if (!parsed.GetValue(yes))
             {
                 throw Refusal.Conflict(
-                    $"{parsed.GetValue(lun)}: the text of seqno {kept.Seqno} with {kept.LogicalVolumes.Length} volumes would become current, and every later change would be lost. Give --yes to do it.");
+                    $"{parsed.GetValue(lun)}: the metadata of seqno {kept.Seqno} with {kept.LogicalVolumes.Length} volumes would be "
+                    + "restored, and every later change would be lost. Use --yes to proceed.");
             }
             var group = await LunAccess.RestoreMetadataAsync(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), kept, parsed.GetValue(wait), stop);
             Console.Out.WriteLine($"restored seqno {kept.Seqno} of {group.Name} as epoch {group.Epoch}, seqno {group.Seqno}: {group.LogicalVolumes.Length} volumes. Run 'spm domain check' to see whether the volumes' records match.");
@@ -86,16 +92,21 @@ static class MetadataVerbs
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read);
         if (file.Length > LargestFileBytes)
         {
-            throw Refusal.Invalid($"{path} has {file.Length} bytes: the metadata of a volume group is never that large.");
+            throw Refusal.Invalid($"{path} is {file.Length} bytes long, too large for volume group metadata.");
         }
         var bytes = new byte[file.Length];
         file.ReadExactly(bytes);
         return BackupText.TryRead(bytes, out var group) is { } problem
-            ? throw Refusal.Invalid($"{path} does not hold the metadata of a volume group: {problem}. Give a file that 'spm metadata dump' or vgcfgbackup wrote.")
+            ? throw Refusal.Invalid(
+                $"{path} does not contain volume group metadata: {problem}. Specify a file written by 'spm metadata dump' or vgcfgbackup.")
             : group!;
     }
 
-    static Option<string[]> Luns() => new("--lun", "--domain") { Description = "a device of the volume group, or a file that stands in for one; repeat it for each", Required = true };
+    static Option<string[]> Luns() => new("--lun", "--domain")
+    {
+        Description = "a device of the volume group, or a file used as one; repeat for each device",
+        Required = true,
+    };
 
     static async Task<int> OnAsync(ParseResult parsed, Option<string[]> luns, Func<IReadOnlyList<ILun>, Task<int>> act)
     {

@@ -17,9 +17,14 @@ static class MigrationVerbs
 
     public static Command Prepare()
     {
-        var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.OneOrMore };
+        var disks = new Argument<string[]>("disk")
+        {
+            Description = "UUID, unique UUID prefix, or alias; one or more",
+            Arity = ArgumentArity.OneOrMore,
+        };
         var print = ActivationVerbs.Print();
-        var command = new Command("migrate-prepare", "Activate disks that another host still writes, and print the options for the QEMU that is to take their guest over.") { disks, print, on, url, json };
+        var command = new Command("migrate-prepare", "Activate disks that another host is still writing to, "
+            + "and print the options for the destination QEMU.") { disks, print, on, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
@@ -35,15 +40,20 @@ static class MigrationVerbs
     }
 
     public static Command Migrate() => Verb(
-        "migrate", "Bring a running guest from another host into a QEMU that waits here with '-incoming defer'. The former QEMU ends.",
-        new("--via") { Description = "where this QEMU is to listen for the other one: tcp:HOST:PORT", Required = true });
+        "migrate", "Migrate a running guest from another host to a QEMU started here with '-incoming defer'. The source QEMU exits.",
+        new("--via") { Description = "address on which the destination QEMU listens for the source: tcp:HOST:PORT", Required = true });
 
-    public static Command Settle() => Verb("migrate-settle", "Wait for the end of a migration that another program runs, and take the guest's disks over.", null);
+    public static Command Settle() => Verb("migrate-settle",
+        "Wait for a migration run by another program to complete, then take over the guest's disks.", null);
 
     static Command Verb(string verb, string what, Option<string>? via)
     {
-        var qmp = new Option<string>("--qmp") { Description = "full path of the new QEMU's QMP socket; the node watches it from now on", Required = true };
-        var name = new Option<string>("--name") { Description = "a name for people" };
+        var qmp = new Option<string>("--qmp")
+        {
+            Description = "full path of the destination QEMU's QMP socket; the node watches it from then on",
+            Required = true,
+        };
+        var name = new Option<string>("--name") { Description = "display name of the guest" };
         var command = new Command(verb, what) { qmp, name, on, url, json };
         if (via is not null)
         {
@@ -56,7 +66,7 @@ static class MigrationVerbs
             var work = new GuestWork.Migrate(via is null ? null : parsed.GetValue(via)) { Guest = guest.Name };
             var running = new RunningGuest(node, await BeginAsync(node, work, stop));
             var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
-            VolumeVerbs.Say(parsed.GetValue(json), done, PlainText.Line($"guest '{guest.Name}' has its disks on this host"));
+            VolumeVerbs.Say(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
             return 0;
         }));
         return command;

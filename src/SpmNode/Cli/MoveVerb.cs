@@ -11,11 +11,20 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm volume move</c>: from one domain to another, by the SPMs of both or as the SPM of both.</summary>
 static class MoveVerb
 {
-    static readonly Argument<string> reference = new("volume") { Description = "uuid, unique prefix of it, or alias; its parents move with it" };
-    static readonly Option<string> url = new("--url") { Description = "a node of the pool that has the volume; by default SPM_URL, or else the node of this host" };
-    static readonly Option<string> toUrl = new("--to-url") { Description = "a node of the pool that gets the volume; the same by default" };
-    static readonly Option<string> lun = new("--lun", "--domain") { Description = "without nodes: the domain that has the volume, by its LUN or its directory" };
-    static readonly Option<string> toLun = new("--to-lun", "--to-domain") { Description = "without nodes: the domain that gets the volume, by its LUN or its directory" };
+    static readonly Argument<string> reference = new("volume")
+    {
+        Description = "UUID, unique UUID prefix, or alias; its parents move with it",
+    };
+    static readonly Option<string> url = new("--url")
+    {
+        Description = "a node of the source pool; defaults to SPM_URL, then to this host's node",
+    };
+    static readonly Option<string> toUrl = new("--to-url") { Description = "a node of the destination pool; the same node by default" };
+    static readonly Option<string> lun = new("--lun", "--domain") { Description = "without nodes: LUN or directory of the source domain" };
+    static readonly Option<string> toLun = new("--to-lun", "--to-domain")
+    {
+        Description = "without nodes: LUN or directory of the destination domain",
+    };
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
     static readonly Option<string> speed = RunningGuest.Speed();
     static readonly Option<bool> wait = CommonOptions.Wait();
@@ -35,7 +44,7 @@ static class MoveVerb
                 ({ } here, { } there, null, null) => (here, there, (Func<IProgress<double>, Task<VolumeReply>>)(progress => MoveAsync(here, there, volume, progress, stop))),
                 (null, null, { } here, { } there) => (here, there, progress => LunAccess.MoveAsync(
                     here, there, parsed.GetValue(sectorSize), volume, parsed.GetValue(wait), progress, stop)),
-                _ => throw Refusal.Invalid("give --url and --to-url while nodes run, or --lun and --to-lun while none runs."),
+                _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
             };
             var moved = await RunningGuest.TryChangeAsync(Ends(parsed).Url, new GuestWork.Move(to, RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] }, asJson, stop)
                 ?? await TerminalProgress.RunAsync("moving", asJson, run);
@@ -57,7 +66,7 @@ static class MoveVerb
         await using var source = TokenClient.OfUser(from);
         // As the hosts know it: what this host calls it may be another machine to the one that does the work.
         var spm = (await source.StatusAsync()).LeaderUrl is { Length: > 0 } known
-            ? known : throw Refusal.Unavailable($"the pool of {from} has no SPM at the moment. Try again in a few seconds.");
+            ? known : throw Refusal.Unavailable($"the pool of {from} currently has no SPM. Try again in a few seconds.");
         await using var target = TokenClient.OfUser(to);
         // Whoever listens between here and there must not get it.
         var (name, token) = target.IsPlain && !ThisHost.IsHere(target.Address) ? ("", null) : await AllowAsync(source);

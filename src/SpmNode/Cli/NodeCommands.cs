@@ -16,8 +16,8 @@ static class NodeCommands
 
     public static Command CreateNode()
     {
-        var config = new Option<string?>("--config") { Description = "configuration file; /etc/spm/node.json when it is there" };
-        var command = new Command("node", "Run a node: the daemon of one host.") { config };
+        var config = new Option<string?>("--config") { Description = "configuration file; by default /etc/spm/node.json, if it exists" };
+        var command = new Command("node", "Run a node, the spm daemon of a host.") { config };
         foreach (var option in NodeSettings.Options)
         {
             command.Add(option);
@@ -28,7 +28,7 @@ static class NodeCommands
 
     public static Command CreateStatus()
     {
-        var command = new Command("status", "What a node says of itself and of the pool.") { on, url, json };
+        var command = new Command("status", "Show the status of a node and its pool.") { on, url, json };
         command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
@@ -42,7 +42,8 @@ static class NodeCommands
             {
                 Output.WriteTable(["", ""],
                 [
-                    ["domain", $"{status.Domain}, {status.Kind}"], ["host", status.Name], ["address", status.Url ?? ""], ["role", "owner: no other host has a part in it"],
+                    ["domain", $"{status.Domain}, {status.Kind}"], ["host", status.Name], ["address", status.Url ?? ""], ["role",
+                        "owner: the domain is local to this host"],
                     .. status.Space is { } disk ? SpaceVerb.Rows(disk) : [], .. Active(status), .. status.Warnings.Select(w => new[] { "warning", w }),
                 ]);
                 return 0;
@@ -57,12 +58,14 @@ static class NodeCommands
                 ["lease margin", $"{status.LeaseMarginSeconds:0.0} s"],
                 ["SPM", status.LeaderId is { } leader ? $"{status.LeaderName ?? "?"} (host id {leader}) {status.LeaderUrl}{Silence(status)}" : "none at the moment"],
                 .. known is { } space ? SpaceVerb.Rows(space)
-                    : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : "unknown: the storage does not answer"]],
+                    : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : "unknown: the storage is not responding"]],
                 ["timeouts", $"T = {status.IoTimeoutSeconds:0} s, W = {status.WatchdogTimeoutSeconds:0} s: failover at most {status.FailoverBoundSeconds:0.#} s"],
                 ["watchdog", status.Watchdog],
-                .. status.DataPath is { } path ? [["guests' disks", path.Describe()]] : Array.Empty<string[]>(),
-                .. (status.Multipath ?? []).Select(lun => new[] { "paths", $"{lun.Device}: {string.Join(", ", lun.Paths.Select(path => path.Usable ? path.Name : path.Name + " failed"))}; without any, I/O waits {(lun.QueueSeconds is { } wait ? $"{wait:0} s" : "for a time that is not known")}" }),
-                ["commits", $"{status.Commits}, {status.CommittedRequests} requests in them"],
+                .. status.DataPath is { } path ? [["guest disks", path.Describe()]] : Array.Empty<string[]>(),
+                .. (status.Multipath ?? []).Select(lun => new[] { "paths", $"{lun.Device}: "
+                    + $"{string.Join(", ", lun.Paths.Select(path => path.Usable ? path.Name : path.Name + " failed"))}; with no path left, "
+                    + $"I/O is queued {(lun.QueueSeconds is { } wait ? $"{wait:0} s" : "for an unknown time")}" }),
+                ["commits", $"{status.Commits}, containing {status.CommittedRequests} requests"],
                 .. Active(status),
                 .. status.Warnings.Select(w => new[] { "warning", w }),
             ]);
@@ -92,7 +95,8 @@ static class NodeCommands
 
     /// <summary>Said when a renewal is overdue: one comes every 2 T + 0.5 s, and is seen as much later.</summary>
     static string Silence(StatusReply status) => status.LeaderSilentSeconds is { } silent && silent > (4 * status.IoTimeoutSeconds) + 2
-        ? $"; silent for {silent:0} s: if it is dead, another host takes over within {Math.Max(status.FailoverBoundSeconds - silent, 0):0} s"
+        ? $"; unresponsive for {silent:0} s: if it is dead, another host takes over within "
+            + $"{Math.Max(status.FailoverBoundSeconds - silent, 0):0} s"
         : "";
 
     static Task<NodeClient> At(ParseResult parsed) => CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(10)).OnAsync(parsed.GetValue(on));

@@ -10,13 +10,20 @@ static class ResizeDeviceVerb
 {
     public static Command Create()
     {
-        var lun = new Option<string>("--lun", "--domain") { Description = "the domain's first LUN: a block device, a file that stands in for one, or wwid:NAME", Required = true };
-        var devices = CommonOptions.Devices("where the domain's other LUNs are, if not at the path under which they were added");
+        var lun = new Option<string>("--lun", "--domain")
+        {
+            Description = "the domain's first LUN: a block device, a file used as one, or wwid:NAME",
+            Required = true,
+        };
+        var devices = CommonOptions.Devices(
+            "location of the domain's other LUNs, if they are no longer at the path under which they were added");
         var (sectorSize, json) = (CommonOptions.SectorSize(), CommonOptions.Json());
-        var command = new Command("resize-device", "Use the new space of LUNs that became larger. Stop every node first.") { lun, devices, sectorSize, json };
+        var command = new Command("resize-device", "Use the new space on LUNs that have grown. Stop every node first.")
+            { lun, devices, sectorSize, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
-            LunAccess.RefuseDirectory(parsed.GetValue(lun)!, "has no devices of its own: make the file system larger, and the domain has the space at once");
+            LunAccess.RefuseDirectory(parsed.GetValue(lun)!,
+                "has no devices of its own: grow the file system, and the domain can use the space immediately");
             var reply = await LunAccess.ResizeDevicesAsync(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), parsed.GetValue(devices), stop);
             if (parsed.GetValue(json))
             {
@@ -26,8 +33,9 @@ static class ResizeDeviceVerb
             foreach (var device in reply)
             {
                 Console.WriteLine(device.Bytes == device.BeforeBytes
-                    ? $"{device.Path} has {SizeText.Format(device.Bytes)}; the LUN did not become larger"
-                    : $"{device.Path} has {SizeText.Format(device.Bytes)}, {SizeText.Format(device.Bytes - device.BeforeBytes)} more than before");
+                    ? $"{device.Path} is {SizeText.Format(device.Bytes)}; the LUN has not grown"
+                    : $"{device.Path} is {SizeText.Format(device.Bytes)}, "
+                        + $"{SizeText.Format(device.Bytes - device.BeforeBytes)} more than before");
             }
             return 0;
         }));

@@ -16,13 +16,16 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
 
     public TaskReply Now => task;
 
-    public static Option<string> Guest() => new("--guest") { Description = "all disks that this watched guest writes in the pool" };
+    public static Option<string> Guest() => new("--guest") { Description = "all disks in the pool that this watched guest writes to" };
 
-    public static Option<string> Speed() => new("--speed") { Description = "while a guest runs: copy at most so much a second, e.g. 100M" };
+    public static Option<string> Speed() => new("--speed")
+    {
+        Description = "with a running guest: maximum copy rate per second, e.g. 100M",
+    };
 
     public static Option<string> Quiesce() => new Option<string>("--quiesce")
     {
-        Description = "freeze the guest's file systems for that moment, through its agent: off, try, or must", DefaultValueFactory = _ => "try",
+        Description = "briefly freeze the guest's file systems through its agent: off, try, or must", DefaultValueFactory = _ => "try",
     }.AcceptOnlyFromAmong("off", "try", "must");
 
     public static long SpeedOf(ParseResult parsed, Option<string> speed) => parsed.GetValue(speed) is { } typed ? Sizes.Parse(typed) : 0;
@@ -34,7 +37,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
     {
         if (url is null)
         {
-            return work.Guest is null ? null : throw Refusal.Invalid("only its node knows a guest: leave --domain out, or name the disks.");
+            return work.Guest is null ? null : throw Refusal.Invalid(
+                "a guest is known only to its node: omit --domain, or specify the disks.");
         }
         var host = work is { Guest: null, Disks: [var disk, ..] } ? await AtWriterAsync(url, disk) : await TokenClient.OfUser(url).OnAsync(on);
         try
@@ -44,7 +48,7 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         catch (Refusal none) when (work.Guest is null && (none.Reason == GuestWork.NoGuest || none.IsUnknownThere))
         {
             await host!.DisposeAsync();
-            Failures.AdviseOnConflict("If a guest runs on it, 'spm guest watch' on that host makes this possible without stopping the guest.");
+            Failures.AdviseOnConflict("If a guest is using it, run 'spm guest watch' on that host to do this without stopping the guest.");
             return null;
         }
     }
@@ -59,7 +63,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
     /// <summary>For commands that answer with a volume.</summary>
     public static async Task<VolumeReply?> TryChangeAsync(string? url, GuestWork work, bool asJson, CancellationToken stop) =>
         await TryRunAsync(url, work, asJson, stop) is not { } done ? null
-        : done.Result ?? throw Refusal.Unknown($"task {done.Task} is done, but its volume could not be read afterwards. 'spm volume list' shows it.");
+        : done.Result ?? throw Refusal.Unknown(
+            $"task {done.Task} completed, but its volume could not be read afterwards. 'spm volume list' shows it.");
 
     /// <summary>The node that has a task: a guest's begins with the id of its host.</summary>
     public static Task<NodeClient> AtAsync(NodeClient asked, string? id) => asked.OnAsync(LiveMark.TryParseTask(id, out var host, out _) ? $"{host}" : null);
@@ -80,16 +85,16 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
             }
             catch (Refusal gone) when (gone.Code == RefusalCode.Unavailable && Stopwatch.GetElapsedTime(heard) < SilenceLimit)
             {
-                waits = "the guest's node does not answer. It goes on with the task when it is back.";
+                waits = "the guest's node is not responding. It resumes the task when it is back.";
                 await Task.Delay(LookInterval, stop);
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
             {
-                throw Refusal.Unknown($"{lost.Message} 'spm volume list' shows what became of it.");
+                throw Refusal.Unknown($"{lost.Message} 'spm volume list' shows the outcome.");
             }
             if (waits is not null && waits != said)
             {
-                (progress as IWaitProgress)?.Waits($"task {task.Task} waits: {said = waits}");
+                (progress as IWaitProgress)?.Waits($"task {task.Task} is waiting: {said = waits}");
             }
         }
         return Judged();

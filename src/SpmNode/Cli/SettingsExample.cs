@@ -24,7 +24,7 @@ static class SettingsExample
         {
             text.Append($"  // {Meaning(key)}\n  {Line(key, needed[key.Name])}\n\n");
         }
-        text.Append("  // From here on the defaults; null stands for: not set.\n");
+        text.Append("  // The remaining settings show their defaults; null means not set.\n");
         var unset = new NodeOptions();
         foreach (var key in keys.Where(key => !needed.ContainsKey(key.Name)))
         {
@@ -39,5 +39,5 @@ static class SettingsExample
     static string Meaning(PropertyInfo key) =>
         NodeSettings.Options.FirstOrDefault(option => SettingsFile.KeyOf(option.Name) == key.Name)?.Description
         ?? key.GetCustomAttribute<DescriptionAttribute>()?.Description
-        ?? throw new InvalidOperationException($"{key.Name} has neither an option nor a description: nobody could know what it does.");
+        ?? throw new InvalidOperationException($"{key.Name} has neither an option nor a description, so it cannot be documented.");
 }

@@ -31,13 +31,14 @@ static class SettingsFile
         }
         if (file[Domain] is { } domain && file[nameof(NodeOptions.Lun)] is { } lun && domain != lun)
         {
-            throw Refusal.Invalid($"{path}: 'domain' is '{domain}' and 'lun' is '{lun}': they are two names of one setting. Keep one of them.");
+            throw Refusal.Invalid(
+                $"{path}: 'domain' is '{domain}' and 'lun' is '{lun}', but they are two names for one setting. Keep only one of them.");
         }
         foreach (var section in file.GetChildren())
         {
             if (NameOf(section.Key, path) is not { } name)
             {
-                warn($"{path}: '{section.Key}' is not a setting of a node and is ignored");
+                warn($"{path}: '{section.Key}' is not a node setting and is ignored");
                 continue;
             }
             if (section.Value is { } value)
@@ -63,7 +64,8 @@ static class SettingsFile
         }
         // A node with a "watchdgo" would start without a watchdog.
         return NearWord.Find(plain, known.Keys) is { } near
-            ? throw Refusal.Invalid($"{path}: there is no setting '{key}'. Did you mean '{System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(near == Domain ? near : known[near])}'?")
+            ? throw Refusal.Invalid($"{path}: unknown setting '{key}'. Did you mean "
+                + $"'{System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(near == Domain ? near : known[near])}'?")
             : null;
     }
 

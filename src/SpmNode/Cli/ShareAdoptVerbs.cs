@@ -17,24 +17,28 @@ static class ShareAdoptVerbs
         var storage = await FileStorage.OpenAsync(share);
         if (storage.Settings is not null)
         {
-            return Say(asJson, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: false), $"domain {storage.Uuid} is adopted already; there is nothing to do.");
+            return Say(asJson, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: false),
+                $"domain {storage.Uuid} is already adopted; nothing to do.");
         }
         OfflineShareAdoption.Check(storage, options);
         if (ShareMount.Of(path).WhyNotShared() is { } why)
         {
-            throw Refusal.Unsupported($"{path}: domain {storage.Uuid} is not adopted: {why}: two hosts could write one disk. Mount it with NFS 4 and without 'nolock'.");
+            throw Refusal.Unsupported($"{path}: domain {storage.Uuid} was not adopted: {why}: two hosts could write to the same disk. "
+                + "Mount it with NFS 4 and without 'nolock'.");
         }
         if (yes)
         {
             var settings = await LunAccess.AdoptDirectoryAsync(path, options, stop);
-            return Say(asJson, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: true, settings.Pool.Epoch), $"domain {storage.Uuid} is adopted: epoch {settings.Pool.Epoch}. 'spm domain release' gives it back.");
+            return Say(asJson, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: true, settings.Pool.Epoch),
+                $"domain {storage.Uuid} is adopted: epoch {settings.Pool.Epoch}. 'spm domain release' returns it to oVirt.");
         }
         var (held, notes) = (await ShareLeases.HeldAsync(storage), OfflineShareAdoption.Notes(storage));
         string[] lines =
         [
             $"domain {storage.Uuid}, version {storage.Description.Version}, in {path}. 'spm domain adopt --yes' would add:",
             .. OfflineShareAdoption.Added.Select(file => $"  {file}"),
-            .. notes.Select(note => $"Note: {note}"), .. held.Select(holder => $"Not possible yet: {holder.Name} is in use."), "Nothing was written. Give --yes to do it.",
+            .. notes.Select(note => $"Note: {note}"), .. held.Select(holder => $"Not possible yet: {holder.Name} is in use."),
+                "Nothing was written. Use --yes to proceed.",
         ];
         return Say(
             asJson, new AdoptionReply($"{storage.Uuid}", Adopted: false, Written: false, Notes: notes, InTheWay: [.. held.Select(holder => holder.Name)], Files: OfflineShareAdoption.Added),
@@ -50,12 +54,13 @@ static class ShareAdoptVerbs
             var uuid = (await FileStorage.OpenAsync(share)).Uuid;
             if (await OfflineShareRelease.HasOursAsync(share))
             {
-                throw Refusal.Conflict($"{path}: host records and the journal of domain {uuid} would be deleted; its volumes would stay. Give --yes to do it.");
+                throw Refusal.Conflict($"{path}: the host records and journal of domain {uuid} would be deleted; its volumes would be "
+                    + "kept. Use --yes to proceed.");
             }
         }
         Console.Out.WriteLine(await LunAccess.ReleaseDirectoryAsync(path, wait, stop)
             ? $"{path} belongs to oVirt again. 'spm domain adopt' prepares it for spm once more."
-            : $"{path} has nothing of spm in it; there is nothing to do.");
+            : $"{path} contains no spm data; nothing to do.");
         return 0;
     }
 

@@ -22,12 +22,12 @@ static class ShortPrefix
         {
             return;
         }
-        var match = $"no volume has the alias '{typed}'; it is the beginning of {volume.Volume}"
+        var match = $"no volume has the alias '{typed}'; it is a prefix of {volume.Volume}"
             + (volume.Alias is { } alias ? $" ('{alias}')" : "");
         if ((await pool.AskAsync(new GetDomainRequest())).Space.RefusesShortPrefixes == true)
         {
             throw Refusal.Invalid(
-                $"{match}. This domain refuses short prefixes: give the alias, or at least {VolumeReference.SafePrefix} characters.");
+                $"{match}. This domain refuses short prefixes: specify the alias, or at least {VolumeReference.SafePrefix} characters.");
         }
         if (!Console.IsInputRedirected && !Console.IsErrorRedirected)
         {

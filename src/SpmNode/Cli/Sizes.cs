@@ -11,7 +11,7 @@ static class Sizes
     const long SmallestMeant = 1 << 20;
 
     public static long Parse(string text) => text.TrimStart().StartsWith('+')
-        ? throw Refusal.Invalid($"'{text}' is an increase; a size is expected here, for example 8G.")
+        ? throw Refusal.Invalid($"'{text}' is an increment; an absolute size is expected here, for example 8G.")
         : Read(text);
 
     /// <summary>A new size, or with '+' how much is added, as lvextend and qemu-img take it.</summary>

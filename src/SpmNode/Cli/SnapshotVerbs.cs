@@ -10,15 +10,16 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm snapshot …</c>: the same verbs whether a guest runs or not.</summary>
 static class SnapshotVerbs
 {
-    static readonly Argument<string> disk = new("disk") { Description = "uuid, unique prefix of it, or alias" };
-    static readonly Argument<string> snapshot = new("snapshot") { Description = "as 'spm snapshot list' shows it" };
+    static readonly Argument<string> disk = new("disk") { Description = "UUID, unique UUID prefix, or alias" };
+    static readonly Argument<string> snapshot = new("snapshot") { Description = "as shown by 'spm snapshot list'" };
     static readonly Option<string> lun = CommonOptions.Lun();
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
     static readonly Option<bool> wait = CommonOptions.Wait();
     static readonly Option<bool> json = CommonOptions.Json();
 
-    public static Command Create() => new("snapshot", "Former moments of disks, also of running guests") { Take(), List(), Revert(), Delete() };
+    public static Command Create() => new("snapshot",
+        "Point-in-time snapshots of disks, including those of running guests") { Take(), List(), Revert(), Delete() };
 
     /// <summary>For whoever gives no name.</summary>
     public static string NameOfNow() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
@@ -41,15 +42,20 @@ static class SnapshotVerbs
 
     static Command Take()
     {
-        var disks = new Argument<string[]>("disk") { Description = "uuid, unique prefix of it, or alias; several for several", Arity = ArgumentArity.ZeroOrMore };
-        var name = new Option<string>("--name") { Description = "of the snapshot; date and time in UTC by default" };
+        var disks = new Argument<string[]>("disk")
+        {
+            Description = "UUID, unique UUID prefix, or alias; one or more",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var name = new Option<string>("--name") { Description = "snapshot name; the date and time in UTC by default" };
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
-        return Verb(new("create", "Keep one moment of disks, or of all disks of a guest.") { disks, guest, name, quiesce, on, wait }, async (parsed, stop) =>
+        return Verb(new("create", "Take a snapshot of one or more disks, "
+            + "or of all disks of a guest.") { disks, guest, name, quiesce, on, wait }, async (parsed, stop) =>
         {
             var (named, called) = (parsed.GetValue(disks) ?? [], SnapshotList.Checked(parsed.GetValue(name) ?? NameOfNow(), "snapshot"));
             if (named is [] && parsed.GetValue(guest) is null)
             {
-                throw Refusal.Invalid("name the disks, or give --guest.");
+                throw Refusal.Invalid("specify the disks, or --guest.");
             }
             var work = new GuestWork.Snapshot(called, parsed.GetValue(quiesce)!) { Disks = named, Guest = parsed.GetValue(guest) };
             var live = await RunningGuest.TryRunAsync(Target(parsed).Url, work, parsed.GetValue(json), stop, parsed.GetValue(on));
@@ -59,7 +65,7 @@ static class SnapshotVerbs
         });
     }
 
-    static Command List() => Verb(new("list", "List the snapshots of a disk, the newest first.") { disk }, async (parsed, _) =>
+    static Command List() => Verb(new("list", "List the snapshots of a disk, newest first.") { disk }, async (parsed, _) =>
     {
         var found = await ReadAsync(parsed);
         if (parsed.GetValue(json))
@@ -75,21 +81,25 @@ static class SnapshotVerbs
 
     static Command Revert()
     {
-        var yes = new Option<bool>("--yes") { Description = "do not ask" };
-        return Verb(new("revert", "Take a disk that no guest uses back to a snapshot. What was written since is lost, and so are newer snapshots.") { disk, snapshot, yes, wait }, async (parsed, _) =>
+        var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
+        return Verb(new("revert", "Revert a disk that is not in use to a snapshot. Data written since then is lost, "
+            + "and so are newer snapshots.") { disk, snapshot, yes, wait }, async (parsed, _) =>
         {
             var (found, name) = (await ReadAsync(parsed), parsed.GetValue(snapshot)!.Trim());
             var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
             if (!parsed.GetValue(yes))
             {
-                await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound($"the disk has no snapshot '{name}'. 'spm snapshot list' shows those that it has.")
-                    : PlainText.Line($"What was written since '{name}' will be lost{(newer is [] ? "" : $", and the snapshots {string.Join(", ", newer)}")}."));
+                await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound(
+                    $"the disk has no snapshot '{name}'. 'spm snapshot list' shows its snapshots.")
+                    : PlainText.Line($"Data written since '{name}' will be "
+                        + $"lost{(newer is [] ? "" : $", as will the snapshots {string.Join(", ", newer)}")}."));
                 if (!InitVerbs.Ask())
                 {
-                    throw Refusal.Conflict("nothing was changed. Give --yes to do it.");
+                    throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
             }
-            VolumeVerbs.Say(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }), PlainText.Line($"the disk is back at '{name}'"));
+            VolumeVerbs.Say(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
+                PlainText.Line($"reverted the disk to '{name}'"));
         });
     }
 

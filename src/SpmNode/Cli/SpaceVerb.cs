@@ -14,14 +14,21 @@ static class SpaceVerb
     public static Command Create()
     {
         var (lun, url, sectorSize, json, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json(), CommonOptions.Wait());
-        var overcommit = new Option<string>("--overcommit") { Description = "the most that all volumes together may grow to, in percent of the pool, e.g. 300%; 'none' for no limit" };
-        var reserve = new Option<string>("--reserve") { Description = "space kept for running guests: e.g. 5% of the pool, or a size such as 20G; if both are set, one after the other, the larger one counts; 0 for none" };
-        var warn = new Option<string>("--warn") { Description = "warn when more than this part of the pool is allocated, e.g. 85%" };
+        var overcommit = new Option<string>("--overcommit")
+        {
+            Description = "limit on the combined maximum size of all volumes, as a percentage of the pool, e.g. 300%; 'none' for no limit",
+        };
+        var reserve = new Option<string>("--reserve")
+        {
+            Description = "space reserved for running guests: a percentage of the pool such as 5%, or a size such as 20G; if both are set, "
+                + "one after the other, the larger applies; 0 for none",
+        };
+        var warn = new Option<string>("--warn") { Description = "warn when more than this percentage of the pool is allocated, e.g. 85%" };
         var prefixes = new Option<string>("--short-prefixes")
         {
-            Description = "allow or refuse: whether commands that destroy data accept a uuid prefix of under 8 characters",
+            Description = "allow or refuse: whether destructive commands accept a UUID prefix shorter than 8 characters",
         }.AcceptOnlyFromAmong("allow", "refuse");
-        var command = new Command("set", "Set the pool's rules for space and for uuid prefixes.")
+        var command = new Command("set", "Set the pool's policies for space and UUID prefixes.")
         {
             lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes,
         };
@@ -62,14 +69,17 @@ static class SpaceVerb
     public static IEnumerable<string[]> Rows(SpaceReply space) =>
     [
         ["space", $"{SizeText.Format(space.FreeBytes)} free of {SizeText.Format(space.SizeBytes)}"
-            + (space.UnseenBytes > 0 ? $", {SizeText.Format(space.UnseenBytes)} more on devices that this host does not see" : "") + Level(space.Level)],
-        ["promised", $"{SizeText.Format(space.PromisedBytes)} if every volume grows to its maximum: {Share(space.PromisedBytes, space.SizeBytes)} of the pool"
+            + (space.UnseenBytes > 0 ? $", {SizeText.Format(space.UnseenBytes)} more on devices that are not visible on this host" : "")
+            + Level(space.Level)],
+        ["provisioned", $"{SizeText.Format(space.PromisedBytes)} if every volume grows to its maximum: "
+            + $"{Share(space.PromisedBytes, space.SizeBytes)} of the pool"
             + (space.PromiseLimitBytes is { } limit ? $"; over-commit {space.OvercommitPercent} % allows {SizeText.Format(limit)}" : ", no limit")],
         ["reserve", space.ReserveBytes == 0 ? "none"
-            : $"the last {SizeText.Format(space.ReserveBytes)} are for running guests; 'spm volume extend' can use half of them"],
-        .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by commands that destroy data"]] : [],
+            : $"the last {SizeText.Format(space.ReserveBytes)} are reserved for running guests; 'spm volume extend' can use half of that"],
+        .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by destructive commands"]] : [],
         .. space.SecondsToFull is { } seconds && space.BytesPerSecond is { } rate
-            ? (string[][])[["rate", $"{SizeText.Format((long)rate)}/s over the last minutes: full in about {TimeSpan.FromSeconds(seconds).TotalHours:0.#} h"]] : [],
+            ? (string[][])[["rate", $"{SizeText.Format((long)rate)}/s over the last few minutes: full in about "
+                + $"{TimeSpan.FromSeconds(seconds).TotalHours:0.#} h"]] : [],
     ];
 
     /// <param name="level">As the API says it.</param>
@@ -87,5 +97,5 @@ static class SpaceVerb
     static int Percent(string text) =>
         int.TryParse(text.TrimEnd('%').TrimEnd(), NumberStyles.None, CultureInfo.InvariantCulture, out var percent)
             ? percent
-            : throw Refusal.Invalid($"'{text}' is not a percentage; write for example 85%.");
+            : throw Refusal.Invalid($"'{text}' is not a percentage such as 85%.");
 }

@@ -81,7 +81,8 @@ public static class SpmCommand
     static void EndInOrder(PosixSignalContext signal)
     {
         signal.Cancel = true;
-        Console.Error.WriteLine("spm: the terminal or shell that started this program has ended (SIGHUP): it ends, too, in good order. Started as a service or with nohup it goes on.");
+        Console.Error.WriteLine("spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep "
+            + "it running, start it as a service or with nohup.");
         ProcessIdentity.Own.Signal(Native.SIGTERM);
     }
 
@@ -108,7 +109,9 @@ public static class SpmCommand
         {
             // A broken invariant ends the verb here and now; a person gets a sentence, a developer the trace when asked for.
             return Failures.Tell(
-                $"a defect in this program stopped it: {broken.GetType().Name}: {broken.Message} Nothing more is written. Run it again with SPM_TRACE=1 and report what it prints.", Failures.Defect);
+                $"internal error (a bug in this program): {broken.GetType().Name}: {broken.Message} Nothing more will be written. "
+                + "Run the command again with SPM_TRACE=1 and report the output.",
+                Failures.Defect);
         }
     }
 }

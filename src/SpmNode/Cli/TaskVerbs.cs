@@ -12,14 +12,14 @@ static class TaskVerbs
 
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
-    static readonly Argument<string> task = new("task") { Description = "the task's id, as 'spm task list' shows it" };
+    static readonly Argument<string> task = new("task") { Description = "task id, as shown by 'spm task list'" };
 
-    public static Command Create() => new("task", "Long work: copies, merges, imports, moves, backups")
+    public static Command Create() => new("task", "Long-running tasks: copies, merges, imports, moves, backups")
     {
-        Verb("list", "List running tasks and the last ones that ended.", [], async (node, parsed, _) => Print(parsed, await ListAsync(node))),
+        Verb("list", "List running and recently finished tasks.", [], async (node, parsed, _) => Print(parsed, await ListAsync(node))),
         Verb("show", "Show one task.", [task], async (node, parsed, _) =>
             Print(parsed, await node.TaskAsync(parsed.GetValue(task)!))),
-        Verb("wait", "Wait until a task has ended. Exit code 1 if it failed or was cancelled.", [task], async (node, parsed, stop) =>
+        Verb("wait", "Wait for a task to finish. Exit code 1 if it failed or was cancelled.", [task], async (node, parsed, stop) =>
         {
             var id = parsed.GetValue(task)!;
             return Print(parsed, await TerminalProgress.RunAsync("waiting", parsed.GetValue(json), async progress =>
@@ -33,9 +33,11 @@ static class TaskVerbs
                 return now;
             }));
         }),
-        Verb("finish", "End a backup that was read over NBD, and keep its checkpoint. Exit code 1 if what was read is no backup.", [task], async (node, parsed, stop) =>
+        Verb("finish", "Complete a backup that was read over NBD, and keep its checkpoint. "
+            + "Exit code 1 if the data read is not a valid backup.",
+            [task], async (node, parsed, stop) =>
             Print(parsed, await new RunningGuest(node, await node.FinishBackupAsync(parsed.GetValue(task)!)).FollowAsync(_ => false, null, stop))),
-        Verb("cancel", "Cancel a task and undo what it has begun.", [task], async (node, parsed, _) =>
+        Verb("cancel", "Cancel a task and roll back its changes.", [task], async (node, parsed, _) =>
         {
             Print(parsed, await node.CancelTaskAsync(parsed.GetValue(task)!));
             return 0;
@@ -84,7 +86,8 @@ static class TaskVerbs
             Output.WriteJson(tasks);
             return 0;
         }
-        Output.WriteTable(["TASK", "KIND", "VOLUME", "STATE", "DONE"], tasks.Select(one => new[] { one.Task, one.Kind, one.Volume, one.State, $"{one.Progress:P0}" }));
+        Output.WriteTable(["TASK", "KIND", "VOLUME", "STATE",
+            "PROGRESS"], tasks.Select(one => new[] { one.Task, one.Kind, one.Volume, one.State, $"{one.Progress:P0}" }));
         return 0;
     }
 
@@ -99,8 +102,9 @@ static class TaskVerbs
             Output.WriteTable(["", ""],
             [
                 ["task", one.Task], ["kind", one.Kind], ["volume", one.Volume], ["state", $"{one.State}, {one.Progress:P0}"],
-                .. one.Error is null ? Array.Empty<string[]>() : [["why", one.Error]],
-                .. new[] { ("guest", one.Guest?.Name), ("waits", one.Guest?.Waits), ("remark", one.Guest?.Remark) }.Where(row => !string.IsNullOrEmpty(row.Item2)).Select(row => new[] { row.Item1, row.Item2! }),
+                .. one.Error is null ? Array.Empty<string[]>() : [["error", one.Error]],
+                .. new[] { ("guest", one.Guest?.Name), ("waiting", one.Guest?.Waits), ("remark", one.Guest?.Remark) }
+                    .Where(row => !string.IsNullOrEmpty(row.Item2)).Select(row => new[] { row.Item1, row.Item2! }),
             ]);
         }
         return one.State is "failed" or "cancelled" ? 1 : 0;

@@ -14,9 +14,9 @@ static class TemplateVerbs
     static readonly Option<string> lun = CommonOptions.Lun();
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
-    static readonly Argument<string> reference = new("template") { Description = "uuid, unique prefix of it, or alias" };
+    static readonly Argument<string> reference = new("template") { Description = "UUID, unique UUID prefix, or alias" };
 
-    public static Command Create() => new("template", "Images that live elsewhere, for domains on a host's own disk")
+    public static Command Create() => new("template", "Externally stored images, for domains on local storage")
     {
         Add(),
         Verb("list", "List the templates of a domain.", [], async (pool, parsed, _) =>
@@ -28,21 +28,23 @@ static class TemplateVerbs
                 return;
             }
             var id = VolumeIds.Shorten(templates.Select(template => template.Volume), VolumeIds.AmongAll);
-            Output.WriteTable(["TEMPLATE", "STATE", "FORMAT", "SIZE", "FROM", "ALIAS"], templates.Select(template => new[]
+            Output.WriteTable(["TEMPLATE", "STATE", "FORMAT", "SIZE", "SOURCE", "ALIAS"], templates.Select(template => new[]
             {
                 id(template.Volume), template.State, template.From?.Format ?? template.Format, template.State == "ready" ? SizeText.Format(template.Format == "tree" ? template.AllocatedBytes : template.VirtualSizeBytes) : "",
                 template.From?.Uri ?? "a volume", template.Alias ?? "",
             }));
         }),
-        Verb("fetch", "Copy a template to this host now. Otherwise the first volume that is made from it does that.", [reference], async (pool, parsed, stop) =>
+        Verb("fetch", "Copy a template to this host now, instead of when the first volume is created from it.",
+            [reference], async (pool, parsed, stop) =>
         {
             var fetched = await TerminalProgress.RunAsync("fetching", parsed.GetValue(json), progress => pool.AskAsync(new FetchTemplateRequest(parsed.GetValue(reference)!), progress, stop));
-            VolumeVerbs.Say(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create --parent {fetched.Alias ?? fetched.Volume}' makes a volume from it");
+            VolumeVerbs.Say(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create "
+                + $"--parent {fetched.Alias ?? fetched.Volume}' creates a volume from it");
         }),
-        Verb("forget", "Remove a template from this host. What was made from it stays.", [reference], async (pool, parsed, _) =>
+        Verb("forget", "Remove a template from this host. Volumes created from it are kept.", [reference], async (pool, parsed, _) =>
         {
             var gone = await pool.AskAsync(new ForgetTemplateRequest(parsed.GetValue(reference)!));
-            VolumeVerbs.Say(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} is forgotten");
+            VolumeVerbs.Say(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
         }),
         Serve(),
     };
@@ -59,8 +61,8 @@ static class TemplateVerbs
     /// <summary>Nobody types it: whoever activates the first volume that is linked to a template starts it.</summary>
     static Command Serve()
     {
-        var order = new Argument<string>("order") { Description = "a file that says which template, and where" };
-        var command = new Command("serve", "Serve a template to the volumes of this host that are linked to it.") { order };
+        var order = new Argument<string>("order") { Description = "a file that specifies the template and its location" };
+        var command = new Command("serve", "Serve a template to the volumes on this host that are linked to it.") { order };
         command.Hidden = true;
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
@@ -72,13 +74,25 @@ static class TemplateVerbs
 
     static Command Add()
     {
-        var uri = new Argument<string>("uri") { Description = "a path, nbd://HOST/EXPORT, nbd+unix:///EXPORT?socket=PATH, spm://HOST:PORT/VOLUME, or a scheme that has a program in /etc/spm/schemes" };
-        var format = new Option<string>("--format") { Description = "what is there: raw, qcow2, vhd (vpc) or vmdk; tree: an archive (tar) of a container's root file system. From nbd and spm it is raw unless you say otherwise" };
+        var uri = new Argument<string>("uri")
+        {
+            Description = "a path, nbd://HOST/EXPORT, nbd+unix:///EXPORT?socket=PATH, spm://HOST:PORT/VOLUME, "
+                + "or a scheme with a handler in /etc/spm/schemes",
+        };
+        var format = new Option<string>("--format")
+        {
+            Description = "source format: raw, qcow2, vhd (vpc) or vmdk; tree: a tar archive of a container's root file system. For nbd "
+                + "and spm sources the default is raw",
+        };
         format.AcceptOnlyFromAmong("raw", "qcow2", "vhd", "vpc", "vmdk", "tree");
-        var alias = new Option<string>("--alias", "--name") { Description = "a name for people" };
-        var uuid = new Option<string>("--uuid") { Description = "the template's uuid; the same command with the same uuid makes one template" };
-        var devices = new Option<bool>("--allow-devices") { Description = "for a tree: it may have device nodes" };
-        return Verb("add", "Make an image known from which volumes can be made. It is copied when it is needed, once.", [uri], async (pool, parsed, _) =>
+        var alias = new Option<string>("--alias", "--name") { Description = "alias of the template" };
+        var uuid = new Option<string>("--uuid")
+        {
+            Description = "the template's UUID; repeating the command with the same UUID creates only one template",
+        };
+        var devices = new Option<bool>("--allow-devices") { Description = "for a tree: allow device nodes" };
+        return Verb("add", "Register an image as a template for new volumes. It is copied once, when it is first needed.",
+            [uri], async (pool, parsed, _) =>
         {
             var made = await pool.AskAsync(new AddTemplateRequest(
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(parsed.GetValue(uri)!), parsed.GetValue(format) ?? "", parsed.GetValue(alias), parsed.GetValue(devices)));
@@ -131,7 +145,9 @@ static class TemplateVerbs
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var (place, node) = CommonOptions.Target(parsed, lun, url);
-            await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : LocalAccess.At(place, "has no templates by address: 'spm volume import' brings an image in, 'spm volume template' makes it one");
+            await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : LocalAccess.At(place,
+                "does not support templates by URI: 'spm volume import' imports an image, "
+                + "and 'spm volume template' turns it into a template");
             if (name == "forget")
             {
                 await ShortPrefix.CheckAsync(

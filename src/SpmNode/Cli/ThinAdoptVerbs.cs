@@ -19,7 +19,7 @@ static class ThinAdoptVerbs
     public static async Task<int> ReleaseAsync(string name, bool yes, CancellationToken stop)
     {
         await ThinDomain.ReleaseAsync(name, yes, TemplateServing.Servers, stop);
-        Console.Out.WriteLine($"vg:{name} is no domain any more. 'spm domain adopt --domain vg:{name} --yes' finds its volumes again.");
+        Console.Out.WriteLine($"vg:{name} is no longer a domain. 'spm domain adopt --domain vg:{name} --yes' finds its volumes again.");
         return 0;
     }
 
@@ -28,15 +28,20 @@ static class ThinAdoptVerbs
         var group = plan.Group.Name;
         if (plan.IsDone)
         {
-            return $"vg:{group} has domain {plan.Domain} already; there is nothing to do.";
+            return $"vg:{group} already has domain {plan.Domain}; nothing to do.";
         }
         if (yes)
         {
-            return $"vg:{group} has domain {plan.Domain} now. 'spm domain release' forgets it, 'spm domain remove' removes it with its volumes.";
+            return $"vg:{group} now has domain {plan.Domain}. 'spm domain release' unregisters it; "
+                + "'spm domain remove' removes it with its volumes.";
         }
         var volumes = plan.Group.LogicalVolumes.Count(volume => volume.IsVisible);
         return plan.Pool is { } pool
-            ? $"'spm domain adopt --yes' would make the thin pool {group}/{pool.Name} with {SizeText.Format(pool.SizeBytes)}, which grows to {SizeText.Format(plan.LimitBytes!.Value)} while it is written, and {SizeText.Format(2 * pool.MetadataBytes)} for its metadata, and add the tag {ThinTags.Domain}{plan.Domain} to the group. The {volumes} volumes that are there stay as they are. Nothing was written."
-            : $"'spm domain adopt --yes' would add the tag {ThinTags.Domain}{plan.Domain} to the group: the volumes of a domain that was released are there. Nothing was written.";
+            ? $"'spm domain adopt --yes' would create the thin pool {group}/{pool.Name} with {SizeText.Format(pool.SizeBytes)}, growing on "
+                + $"demand to {SizeText.Format(plan.LimitBytes!.Value)}, and {SizeText.Format(2 * pool.MetadataBytes)} for its metadata, "
+                + $"and add the tag {ThinTags.Domain}{plan.Domain} to the group. "
+                + $"The {volumes} existing volumes are left unchanged. Nothing was written."
+            : $"'spm domain adopt --yes' would add the tag {ThinTags.Domain}{plan.Domain} to the group, which contains the volumes of a "
+                + "released domain. Nothing was written.";
     }
 }

@@ -25,12 +25,16 @@ static class TransferVerbs
     static Command Import()
     {
         var file = new Argument<string>("file") { Description = "a disk image on this host: a file or a block device" };
-        var format = Format("the format of the file, which is never guessed", required: true);
+        var format = Format("the format of the file; it is never probed", required: true);
         var become = VolumeVerbs.FormatOption("--as");
-        var size = new Option<string>("--size") { Description = "a larger virtual size than the file has; the rest reads as zeros" };
-        var alias = new Option<string>("--alias", "--name") { Description = "a name for people" };
-        var uuid = new Option<string>("--uuid") { Description = "the volume's UUID; the same command with the same UUID makes one volume" };
-        var command = new Command("import", "Make a volume from a disk image on this host.") { file, format, become, size, alias, uuid, lun, url, sectorSize, wait, json };
+        var size = new Option<string>("--size") { Description = "a virtual size larger than the file's; the rest reads as zeros" };
+        var alias = new Option<string>("--alias", "--name") { Description = "alias of the volume" };
+        var uuid = new Option<string>("--uuid")
+        {
+            Description = "the volume's UUID; repeating the command with the same UUID creates only one volume",
+        };
+        var command = new Command("import", "Create a volume from a disk image on this host.")
+            { file, format, become, size, alias, uuid, lun, url, sectorSize, wait, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var path = parsed.GetValue(file)!;
@@ -42,7 +46,7 @@ static class TransferVerbs
             // The increments of earlier releases are not marked in their headers.
             if (await BackupManifest.IsIncrementAsync(path, source.File, stop))
             {
-                throw Refusal.Conflict($"{path} is not imported: {SourceHeader.IncrementAlone}. Nothing was written.");
+                throw Refusal.Conflict($"{path} was not imported: {SourceHeader.IncrementAlone}. Nothing was written.");
             }
             await using var pool = Open(parsed);
             var volume = await TerminalProgress.RunAsync("importing", parsed.GetValue(json), progress => ImportAsync(pool, request, source, progress, stop));
@@ -69,19 +73,27 @@ static class TransferVerbs
 
     static Command Export()
     {
-        var reference = new Argument<string>("volume") { Description = "uuid, unique prefix of it, or alias; its parents' content is included" };
+        var reference = new Argument<string>("volume")
+        {
+            Description = "UUID, unique UUID prefix, or alias; its parents' content is included",
+        };
         var file = new Argument<string>("file") { Description = "a new file" };
         var format = Format("the format of the file", required: true);
-        var force = new Option<bool>("--force") { Description = "replace a file that exists, once the new one is complete" };
-        var since = new Option<string>("--since") { Description = "only what differs from this former state of the disk, on a host's own disk: its template, or a volume made from it; makes a qcow2" };
-        var command = new Command("export", "Write the content of a volume into a new file on this host.") { reference, file, format, since, force, lun, url, sectorSize, wait, json };
+        var force = new Option<bool>("--force") { Description = "replace an existing file once the new one is complete" };
+        var since = new Option<string>("--since")
+        {
+            Description = "on local storage: export only the differences from this earlier state of the disk (its template, or a volume "
+                + "created from it); creates a qcow2",
+        };
+        var command = new Command("export", "Export the content of a volume to a new file on this host.")
+            { reference, file, format, since, force, lun, url, sectorSize, wait, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
             var (volume, kind) = (parsed.GetValue(reference)!, Declared(parsed.GetValue(format)!));
             var former = parsed.GetValue(since);
             if (former is not null && kind != DiskFormat.Qcow2)
             {
-                throw Refusal.Invalid("only a qcow2 can lie over another file: give --format qcow2 with --since.");
+                throw Refusal.Invalid("only a qcow2 can have a backing file: use --format qcow2 with --since.");
             }
             using var target = ExportTarget.At(parsed.GetValue(file)!, parsed.GetValue(force));
             await using (var pool = Open(parsed))
@@ -93,8 +105,9 @@ static class TransferVerbs
                 });
             }
             var reply = new ExportReply(volume, target.Publish(), ImageSource.Word(kind), former);
-            VolumeVerbs.Say(parsed.GetValue(json), reply, former is null ? $"{reply.File} has it, as {reply.Format}"
-                : $"{reply.File} has what differs from {former}. It is laid over an export of that: qemu-img rebase -u -b FULL.qcow2 -F qcow2 {reply.File}");
+            VolumeVerbs.Say(parsed.GetValue(json), reply, former is null ? $"exported to {reply.File} as {reply.Format}"
+                : $"{reply.File} contains the differences from {former}. To use a full export of that as its backing file: qemu-img rebase "
+                    + $"-u -b FULL.qcow2 -F qcow2 {reply.File}");
             return 0;
         }));
         return command;
@@ -102,7 +115,11 @@ static class TransferVerbs
 
     static Command Measure()
     {
-        var reference = new Argument<string?>("volume") { Description = "uuid, unique prefix of it, or alias", Arity = ArgumentArity.ZeroOrOne };
+        var reference = new Argument<string?>("volume")
+        {
+            Description = "UUID, unique UUID prefix, or alias",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var file = new Option<string?>("--file") { Description = "measure this disk image instead of a volume; needs --format" };
         var format = Format("the format of the file", required: false);
         var command = new Command("measure", "Show how much space a copy of a volume, or of a disk image, needs.") { reference, file, format, lun, url, sectorSize, wait, json };
@@ -112,7 +129,7 @@ static class TransferVerbs
             {
                 ({ } volume, null, null) => await VolumeAsync(parsed, volume, stop),
                 (null, { } path, { } declared) => await FileAsync(path, Declared(declared), stop),
-                _ => throw Refusal.Invalid("give either a volume, or --file with its --format."),
+                _ => throw Refusal.Invalid("specify either a volume, or --file with its --format."),
             };
             if (parsed.GetValue(json))
             {

@@ -13,7 +13,8 @@ static class TypedAddress
         var hasScheme = typed.Contains("://", StringComparison.Ordinal);
         if (!Uri.TryCreate(hasScheme ? typed : "http://" + typed, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https") || address.Host.Length == 0)
         {
-            throw Refusal.Invalid($"'{typed}' is not the address of a node: HOST:PORT or http://HOST:PORT is expected, e.g. 192.0.2.1:{NodeAddress.UsualPort}.");
+            throw Refusal.Invalid(
+                $"'{typed}' is not the address of a node: expected HOST:PORT or http://HOST:PORT, e.g. 192.0.2.1:{NodeAddress.UsualPort}.");
         }
         return hasScheme ? typed : new UriBuilder(address) { Port = HasPort(typed) ? address.Port : NodeAddress.UsualPort }.Uri.GetLeftPart(UriPartial.Authority);
     }

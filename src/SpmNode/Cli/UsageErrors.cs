@@ -24,7 +24,7 @@ static class UsageErrors
         // After a word that is no command of the group, that one is missing, too.
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var unknown, ..])
         {
-            said = [$"there is no command '{verb} {unknown}'.{Meant(unknown, command.Subcommands.Select(one => one.Name))}"];
+            said = [$"unknown command '{verb} {unknown}'.{Meant(unknown, command.Subcommands.Select(one => one.Name))}"];
         }
         return Failures.Tell($"{string.Join('\n', said)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
     }

@@ -16,9 +16,12 @@ static partial class VolumeVerbs
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
     static readonly Option<bool> wait = CommonOptions.Wait();
-    static readonly Option<string> request = new("--request") { Description = "repeat the request with this id: it is not done twice, and the command prints what became of it" };
+    static readonly Option<string> request = new("--request")
+    {
+        Description = "repeat the request with this id; requests are idempotent, and the command prints the outcome",
+    };
     static readonly RequestIds ids = new(0, Guid.NewGuid());
-    static readonly Argument<string> reference = new("volume") { Description = "uuid, unique prefix of it, or alias" };
+    static readonly Argument<string> reference = new("volume") { Description = "UUID, unique UUID prefix, or alias" };
 
     public static Command Create()
     {
@@ -35,7 +38,7 @@ static partial class VolumeVerbs
         CreateVolume(),
         Verb("list", "List the volumes of a domain.", [], writes: false, async (pool, parsed) =>
             Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))),
-        Verb("info", "Show everything known about one volume.", [reference], writes: false, async (pool, parsed) =>
+        Verb("info", "Show the details of a volume.", [reference], writes: false, async (pool, parsed) =>
             PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json))),
         Extend(),
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
@@ -48,7 +51,7 @@ static partial class VolumeVerbs
             if (snapshots is [_, ..])
             {
                 await Console.Error.WriteLineAsync(PlainText.Line(
-                    $"spm: its snapshots stay: {string.Join(", ", snapshots)}. Delete them in this order to free their space."));
+                    $"spm: its snapshots are kept: {string.Join(", ", snapshots)}. Delete them in this order to free their space."));
             }
             foreach (var device in deleted.NotDiscarded ?? [])
             {
@@ -59,25 +62,37 @@ static partial class VolumeVerbs
         ActivationVerbs.Check(),
         ActivationVerbs.HandOver(),
         ActivationVerbs.Deactivate(),
-        Change("reduce", "Give back the space behind the last used cluster of a thin volume.", [], _ => new VolumeChange.Reduce(),
+        Change("reduce", "Release the space beyond the last used cluster of a thin volume.", [], _ => new VolumeChange.Reduce(),
             volume => $"{Called(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
         Resize(),
-        Change("template", "Make a volume a template: read-only, for good.", [], _ => new VolumeChange.Share(),
-            volume => $"{Called(volume)} is a template; 'spm volume create --parent {volume.Volume}' makes a disk of it"),
-        Change("rename", "Give a volume another alias.", [newAlias], parsed => new VolumeChange.Describe(parsed.GetValue(newAlias)!),
-            volume => $"{volume.Volume} is called '{volume.Alias}'"),
-        Change("merge", "Write a volume into its parent and delete it.", [], parsed => new VolumeChange.Merge { Request = Request(parsed) },
+        Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.Share(),
+            volume => $"{Called(volume)} is a template; 'spm volume create --parent {volume.Volume}' creates a disk from it"),
+        Change("rename", "Change the alias of a volume.", [newAlias], parsed => new VolumeChange.Describe(parsed.GetValue(newAlias)!),
+            volume => $"renamed {volume.Volume} to '{volume.Alias}'"),
+        Change("merge", "Merge a volume into its parent and delete it.", [], parsed => new VolumeChange.Merge { Request = Request(parsed) },
             volume => volume.State == "merged" ? $"{volume.Volume} is merged" : $"merged into {Called(volume)}", MergeVerbs.Options),
-        Change("collapse", "Write a volume and its parents into the first one of the chain; one that was made with --now gets all of its template.", [], parsed => new VolumeChange.Collapse { Request = Request(parsed) },
-            volume => volume.Parent is not null ? $"{Called(volume)} does not need its template any more" : $"collapsed into {Called(volume)}", MergeVerbs.Options),
+        Change("collapse", "Merge a volume and its parents into the base of the chain. "
+            + "A volume created with --now receives a full copy of its template.",
+            [], parsed => new VolumeChange.Collapse { Request = Request(parsed) },
+            volume => volume.Parent is not null ? $"{Called(volume)} no longer depends on its template"
+                : $"collapsed into {Called(volume)}", MergeVerbs.Options),
         Set(),
     };
 
-    static readonly Option<bool> wipe = new("--wipe") { Description = "overwrite it with zeros first, so that the next owner of the space cannot read the old content" };
-    static readonly Option<bool> discard = new("--discard") { Description = "tell the storage that the content is no longer needed, so that a thin LUN can free the space" };
-    static readonly Argument<string> newSize = new("size") { Description = "virtual size, e.g. 20G, or how much more, e.g. +5G" };
-    static readonly Option<int?> generation = new("--generation") { Description = "refuse the change unless the volume has this generation, which grows by one with it" };
-    static readonly Argument<string> newAlias = new("alias") { Description = "a name for people" };
+    static readonly Option<bool> wipe = new("--wipe")
+    {
+        Description = "zero the volume first, so that the next owner of the space cannot read the old content",
+    };
+    static readonly Option<bool> discard = new("--discard")
+    {
+        Description = "discard the volume's blocks, so that a thin LUN can reclaim the space",
+    };
+    static readonly Argument<string> newSize = new("size") { Description = "virtual size, e.g. 20G, or an increment, e.g. +5G" };
+    static readonly Option<int?> generation = new("--generation")
+    {
+        Description = "refuse the change unless the volume has this generation; the change increments it",
+    };
+    static readonly Argument<string> newAlias = new("alias") { Description = "the new alias" };
 
     static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read, Func<VolumeReply, string> say, params Option[] options) =>
         Verb(name, what, [reference, .. more], writes: true, parsed => read(parsed) with { ExpectedGeneration = parsed.GetValue(generation) }, async (pool, parsed, change, stop) =>
@@ -89,12 +104,13 @@ static partial class VolumeVerbs
         }, [generation, .. options]);
 
     static Command Resize() => Verb(
-        "resize", "Make the disk of a thin volume larger.", [reference, newSize], writes: true, parsed => Sizes.ParseChange(parsed.GetValue(newSize)!), async (pool, parsed, size, stop) =>
+        "resize", "Increase the virtual size of a thin volume.",
+            [reference, newSize], writes: true, parsed => Sizes.ParseChange(parsed.GetValue(newSize)!), async (pool, parsed, size, stop) =>
         {
             var (volume, bytes) = await SettleAsync(pool, parsed, size, now => now.VirtualSizeBytes);
             var changed = await RunningGuest.TryChangeAsync((pool as NodeClient)?.Address, new GuestWork.Resize(bytes, parsed.GetValue(generation)) { Disks = [volume] }, parsed.GetValue(json), stop)
                 ?? await pool.AskAsync(new VolumeChange.Resize(bytes) { Volume = volume, ExpectedGeneration = parsed.GetValue(generation) });
-            Say(parsed, changed, $"the disk of {Called(changed)} has {SizeText.Format(changed.VirtualSizeBytes)}");
+            Say(parsed, changed, $"the virtual size of {Called(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
         }, generation);
 
     /// <summary>A request names a whole size, so that it can be sent twice: what is to be added is added here, once.</summary>
@@ -111,43 +127,77 @@ static partial class VolumeVerbs
 
     static Command Set()
     {
-        var description = new Option<string>("--description") { Description = "the complete description, as oVirt keeps it; 'spm volume rename' changes only the alias" };
+        var description = new Option<string>("--description")
+        {
+            Description = "the complete description, as oVirt stores it; 'spm volume rename' changes only the alias",
+        };
         var legality = new Option<string>("--legality") { Description = "legal, or illegal: the volume cannot be activated" };
         legality.AcceptOnlyFromAmong("legal", "illegal");
-        var reset = new Option<string?>("--reset") { Description = "on or off; on: each activation begins with the newest template of that name, and what was written before is lost (domains on a host's own disk)" };
+        var reset = new Option<string?>("--reset")
+        {
+            Description = "on or off; on: each activation starts from the newest template of that name and discards earlier writes "
+                + "(domains on local storage)",
+        };
         reset.AcceptOnlyFromAmong("on", "off");
-        var next = new Option<bool>("--next-generation") { Description = "raise the generation, so that requests that name the old one are refused" };
+        var next = new Option<bool>("--next-generation")
+        {
+            Description = "increment the generation, so that requests that specify the old one are refused",
+        };
         return Verb("set", "Change a volume's description, legality or generation.", [reference], writes: true,
             parsed => new VolumeChange.Set(parsed.GetValue(description), parsed.GetValue(legality), parsed.GetValue(next), parsed.GetValue(reset) is { } wish ? wish == "on" : null) { ExpectedGeneration = parsed.GetValue(generation) },
             async (pool, parsed, change) =>
             {
                 var volume = await pool.AskAsync(change with { Volume = parsed.GetValue(reference)! });
-                Say(parsed, volume, volume.Resets == true ? $"{Called(volume)} begins anew with each activation" : $"{Called(volume)} is {volume.Legality}, of generation {volume.Generation}");
+                Say(parsed, volume, volume.Resets == true ? $"{Called(volume)} is reset on each activation"
+                    : $"{Called(volume)} is {volume.Legality}, generation {volume.Generation}");
             }, description, legality, next, reset, generation);
     }
 
     const int MostAtOnce = 1000;
 
-    static readonly Option<bool> whole = new("--preallocate") { Description = "take all of its space now, so that the disk cannot run out of it; raw volumes of a LUN always do" };
+    static readonly Option<bool> whole = new("--preallocate")
+    {
+        Description = "allocate all space now, so that the disk cannot run out of it; raw volumes on a LUN are always preallocated",
+    };
 
     static Command CreateVolume()
     {
-        var size = new Option<string>("--size") { Description = "virtual size, e.g. 8G (a bare number is bytes); with --parent or --from the size of that volume by default" };
+        var size = new Option<string>("--size")
+        {
+            Description = "virtual size, e.g. 8G (a bare number is bytes); with --parent or --from, defaults to the size of that volume",
+        };
         var format = FormatOption("--format", "tree");
         var name = new Argument<string?>("name") { Description = "the same as --alias", Arity = ArgumentArity.ZeroOrOne };
-        var alias = new Option<string>("--alias", "--name") { Description = "a name for people" };
-        var uuid = new Option<string>("--uuid") { Description = "the volume's UUID; the same command with the same UUID makes one volume" };
-        var noZero = new Option<bool>("--no-zero") { Description = "for raw: do not overwrite the space with zeros first; the guest can read what earlier volumes left there" };
-        var adopt = new Option<string>("--adopt") { Description = "for a domain on files: this file on the SPM's host becomes the volume as it is, of the given --format, and is no more where it was; only below a directory named in /etc/spm/allowed-paths" };
+        var alias = new Option<string>("--alias", "--name") { Description = "alias of the volume" };
+        var uuid = new Option<string>("--uuid")
+        {
+            Description = "the volume's UUID; repeating the command with the same UUID creates only one volume",
+        };
+        var noZero = new Option<bool>("--no-zero")
+        {
+            Description = "for raw: do not zero the space first; the guest can read data left by earlier volumes",
+        };
+        var adopt = new Option<string>("--adopt")
+        {
+            Description = "for a file domain: move this file on the SPM's host into the domain unchanged, as a volume of the given "
+                + "--format; it must be under a directory listed in /etc/spm/allowed-paths",
+        };
         var parent = new Option<string>("--parent") { Description = "start with the content of this volume and store only the changes (a snapshot, or a disk from a template); the parent becomes read-only" };
-        var count = new Option<int?>("--count") { Description = "make so many of them; numbers follow the name: web1, web2 …" };
-        var now = new Option<bool>("--now") { Description = "with a template as --parent: do not wait until it is fetched; the volume reads from its address what is not here yet (domains of thin volumes)" };
+        var count = new Option<int?>("--count")
+        {
+            Description = "create this many volumes, with a number appended to the name: web1, web2 …",
+        };
+        var now = new Option<bool>("--now")
+        {
+            Description = "with a template as --parent: do not wait for the fetch; the volume reads missing data from the template's "
+                + "source (domains of thin volumes)",
+        };
         var from = new Option<string>("--from") { Description = "start with a full copy of this volume" };
         return Verb("create", "Create an empty volume, a snapshot, a disk from a template, or a copy.", [name], writes: true, parsed =>
         {
             if (parsed.GetValue(name) is { } given && parsed.GetValue(alias) is { } other && given != other)
             {
-                throw Refusal.Invalid($"two names were given, '{given}' and '{other}'. A volume has one.");
+                throw Refusal.Invalid($"two names were given, '{given}' and '{other}'. A volume has only one.");
             }
             var (below, source) = (parsed.GetValue(parent), parsed.GetValue(from));
             var (file, shape) = (parsed.GetValue(adopt), parsed.GetValue(format)!);
@@ -157,11 +207,12 @@ static partial class VolumeVerbs
             }
             if (parsed.GetValue(size) is null && below is null && source is null && file is null)
             {
-                throw Refusal.Invalid("give --size, or --parent, --from or --adopt, whose size is then used.");
+                throw Refusal.Invalid("specify --size, or take the size from --parent, --from or --adopt.");
             }
             if (parsed.GetValue(count) is { } many && (many is < 1 or > MostAtOnce || parsed.GetValue(uuid) is not null || file is not null))
             {
-                throw Refusal.Invalid(many is < 1 or > MostAtOnce ? $"--count {many}: 1 to {MostAtOnce} volumes are made at once." : "--count makes several volumes: leave --uuid and --adopt out.");
+                throw Refusal.Invalid(many is < 1 or > MostAtOnce ? $"--count {many}: 1 to {MostAtOnce} volumes can be created at once."
+                    : "--count creates several volumes: omit --uuid and --adopt.");
             }
             return Numbered(new CreateVolumeRequest(
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } bytes ? Sizes.Parse(bytes) : 0, shape,
@@ -173,7 +224,8 @@ static partial class VolumeVerbs
             {
                 await TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop);
             }
-            var made = await Named(asked.Request!, () => TerminalProgress.RunAsync(asked.Preallocate ? "taking its space" : "copying", asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
+            var made = await Named(asked.Request!, () => TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
+                asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
             if (parsed.GetValue(count) is { } all)
             {
                 // One is there: it says that the others will be possible, too.
@@ -194,36 +246,44 @@ static partial class VolumeVerbs
     {
         if (!isDeclared)
         {
-            throw Refusal.Invalid("--adopt needs --format raw or --format qcow2: what a file is, is never guessed from its content, which a guest may have written.");
+            throw Refusal.Invalid("--adopt needs --format raw or --format qcow2: the format is never probed, because a guest may have "
+                + "written the file's content.");
         }
         if (!Path.IsPathRooted(file) || file.Split('/').Contains(".."))
         {
-            throw Refusal.Invalid($"'{file}' is not adopted: give the whole path of the file on the SPM's host, without '..'.");
+            throw Refusal.Invalid($"'{file}' was not adopted: specify the absolute path of the file on the SPM's host, without '..'.");
         }
         if (origin is not null || parsed.GetValue(whole))
         {
-            throw Refusal.Invalid("an adopted file becomes a volume as it is: leave --parent, --from and --preallocate out.");
+            throw Refusal.Invalid("an adopted file becomes a volume unchanged: omit --parent, --from and --preallocate.");
         }
         if (parsed.GetValue(lun) is { } place && !LunAccess.IsDirectory(place))
         {
-            throw Refusal.Unsupported($"{place} is a LUN, whose volumes are no files: 'spm volume import {file} --format {(format == "cow" ? "qcow2" : format)}' copies the content.");
+            throw Refusal.Unsupported($"{place} is a LUN, whose volumes are not files: 'spm volume import {file} --format "
+                + $"{(format == "cow" ? "qcow2" : format)}' copies the content.");
         }
     }
 
     static Command Extend()
     {
-        var size = new Argument<string>("size") { Description = "at least this large, e.g. 2G, or how much more, e.g. +1G: the allocation of a cow volume, the disk of a raw one" };
-        return Verb("extend", "Give a volume more space.", [reference, size], writes: true, parsed =>
+        var size = new Argument<string>("size")
+        {
+            Description = "minimum size, e.g. 2G, or an increment, e.g. +1G: the allocation of a cow volume, "
+                + "or the virtual size of a raw one",
+        };
+        return Verb("extend", "Allocate more space to a volume.", [reference, size], writes: true, parsed =>
         {
             var wanted = Sizes.ParseChange(parsed.GetValue(size)!);
             return !wanted.IsMore || parsed.GetValue(request) is null ? wanted
-                : throw Refusal.Invalid($"--request repeats a request, but '{parsed.GetValue(size)}' would be added a second time. Give the size that the volume was to have.");
+                : throw Refusal.Invalid($"--request repeats a request, but '{parsed.GetValue(size)}' would be added a second time. Specify "
+                    + "the absolute target size.");
         }, async (pool, parsed, wanted) =>
         {
             var (volume, bytes) = await SettleAsync(pool, parsed, wanted, now => now.Format == "raw" ? now.VirtualSizeBytes : now.AllocatedBytes);
             var id = Request(parsed);
             var reply = await Named(wanted.IsMore ? $"{id} with the size {bytes}" : id, () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
-            Say(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most {SizeText.Format(reply.MaximumBytes)}{(reply.AllocatedBytes < bytes ? "; it grows by itself while it is written" : "")}");
+            Say(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most "
+                + $"{SizeText.Format(reply.MaximumBytes)}{(reply.AllocatedBytes < bytes ? "; it grows on demand" : "")}");
         }, request);
     }
 
@@ -247,7 +307,8 @@ static partial class VolumeVerbs
         }
         catch (Refusal unsure) when (unsure.Code is RefusalCode.OutcomeUnknown or RefusalCode.Unavailable)
         {
-            throw new Refusal(unsure.Code, $"{unsure.Message} The same command with --request {id} repeats the request, and does nothing twice.");
+            throw new Refusal(unsure.Code,
+                $"{unsure.Message} To retry safely, repeat the command with --request {id}; nothing is done twice.");
         }
     }
 
@@ -354,8 +415,9 @@ static partial class VolumeVerbs
         if (volume.Namesakes is { Count: > 0 } others)
         {
             Console.Error.WriteLine(
-                $"spm: warning: {(others.Count == 1 ? "another volume is" : $"{others.Count} other volumes are")} called '{volume.Alias}', too: {string.Join(", ", others.Take(10))}{(others.Count > 10 ? " …" : "")}. "
-                + "Name each by its uuid, or 'spm volume rename' one.");
+                $"spm: warning: {(others.Count == 1 ? "another volume is" : $"{others.Count} other volumes are")} also named "
+                + $"'{volume.Alias}': {string.Join(", ", others.Take(10))}{(others.Count > 10 ? " …" : "")}. Refer to each by its UUID, or "
+                + "rename one with 'spm volume rename'.");
         }
     }
 
@@ -374,9 +436,11 @@ static partial class VolumeVerbs
             ["alias", volume.Alias ?? "–"],
             ["format", $"{volume.Format}, {volume.Allocation}"],
             ["virtual size", SizeText.Format(volume.VirtualSizeBytes)],
-            ["allocated", $"{SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}{(volume.OwnBytes is { } own ? $", {SizeText.Format(own)} of it its own" : "")}"],
+            ["allocated", $"{SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"
+                + (volume.OwnBytes is { } own ? $", {SizeText.Format(own)} of it exclusive" : "")],
             .. volume.From is { } origin ? (string[][])[["from", $"{origin.Uri}, {origin.Format}"]] : [],
-            .. volume.Linked == true ? (string[][])[["linked", "reads from its template what it has not itself; 'spm volume collapse' ends that"]] : [],
+            .. volume.Linked == true ? (string[][])[["linked",
+                "reads unallocated data from its template; 'spm volume collapse' removes this dependency"]] : [],
             ["slot", volume.Slot?.ToString() ?? "–"],
             ["state", volume.State],
             .. volume.Legality is { } legality ? (string[][])[["legality", $"{legality}, generation {volume.Generation}"]] : [],

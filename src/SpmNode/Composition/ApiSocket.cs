@@ -52,12 +52,12 @@ sealed class ApiSocket : IDisposable
         }
         catch (Exception refused) when (refused is SocketException or IOException or UnauthorizedAccessException)
         {
-            var why = $"the socket {path} cannot be made: {refused.Message.TrimEnd('.')}";
+            var why = $"the socket {path} cannot be created: {refused.Message.TrimEnd('.')}";
             if (group is not null)
             {
-                throw Refusal.Conflict($"{why}. The group '{group}' would have no way to ask this node. Mend that, or leave --admin-group out.");
+                throw Refusal.Conflict($"{why}. The group '{group}' would have no access to this node. Fix that, or omit --admin-group.");
             }
-            log.Warn($"{why}. Commands on this host ask the node over TCP");
+            log.Warn($"{why}. Commands on this host connect to the node over TCP");
             return null;
         }
     }

@@ -42,7 +42,8 @@ sealed class ChosenHostId(string state, Guid domain, Guid machine)
         catch (IOException full)
         {
             // On a disk without space, too, guests want to go on.
-            log.Warn($"host id {id} is not written down: {full.Message}. Make room there; otherwise this node takes a new one when it starts again");
+            log.Warn($"host id {id} could not be saved: {full.Message}. Free some space there; "
+                + "otherwise this node picks a new host id when it restarts");
         }
     }
 }

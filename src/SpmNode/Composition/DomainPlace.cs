@@ -58,8 +58,9 @@ abstract record DomainPlace
         return below switch
         {
             [var only] => new Directory(only),
-            [] => throw Refusal.NotFound($"{path} has no storage domain. If it is a share, is it mounted? 'spm domain create --kind file --domain {path}' makes a new domain there."),
-            _ => throw Refusal.Invalid($"{path} has {below.Length} storage domains. Give one of them: {string.Join(", ", below)}."),
+            [] => throw Refusal.NotFound($"{path} contains no storage domain. If it is a share, check that it is mounted. 'spm domain "
+                + $"create --kind file --domain {path}' creates a new domain there."),
+            _ => throw Refusal.Invalid($"{path} contains {below.Length} storage domains. Specify one of them: {string.Join(", ", below)}."),
         };
     }
 

@@ -23,7 +23,7 @@ sealed class GuestPath
             : Ring.WhyNot();
         noMaps = !isAuto ? null
             : !isBlockDevice ? "the LUN is a file"
-            : options.GuestGroup is not null ? "--guest-group opens sockets to QEMU, and no block devices"
+            : options.GuestGroup is not null ? "--guest-group gives QEMU access to sockets, not to block devices"
             : HoldGuard.MissingTool() is { } tool ? $"{tool} is not installed"
             : null;
         if (options.Activation != "nbd" && noMaps is null)
@@ -34,7 +34,8 @@ sealed class GuestPath
             }
             catch (Exception refused) when (isAuto && refused is Refusal or UnauthorizedAccessException)
             {
-                noMaps = refused is Refusal { Code: RefusalCode.Conflict } ? "another node of this machine maps the domain's volumes" : $"{DeviceMapper.Control} cannot be used";
+                noMaps = refused is Refusal { Code: RefusalCode.Conflict } ? "another node on this machine maps the domain's volumes"
+                    : $"{DeviceMapper.Control} cannot be used";
             }
         }
         Maps ??= DeviceMapper.TryOpen() is { } mapper ? new VolumeMaps(mapper, mapsNew: false, ThisHost.BootClock) : null;

@@ -19,7 +19,7 @@ static class LocalAccess
     /// <param name="why">A clause about a domain that hosts share, with what to do instead.</param>
     /// <exception cref="Refusal">It is one that hosts share.</exception>
     public static OfflineLocal At(string given, string why) => DomainPlace.Of(given) is DomainPlace.Local local ? Open(local)
-        : throw Refusal.Unsupported($"{given} is a domain that hosts share, which {why}.");
+        : throw Refusal.Unsupported($"{given} is a shared domain, which {why}.");
 
     /// <summary>A domain on an empty disk, which is mounted there.</summary>
     /// <param name="kept">As for <see cref="KeptVolumes"/>.</param>

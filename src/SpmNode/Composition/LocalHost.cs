@@ -26,8 +26,8 @@ static class LocalHost
         await using var store = await LocalAccess.OwnAsync(place, address.Url, stop);
         if (Environment.GetEnvironmentVariable("SPM_SANDBOXED") == "1")
         {
-            log.Warn("spm-node.service keeps this node from unpacking containers and from linking volumes with --now. "
-                + "Move the settings to /etc/spm/NAME.json, and enable spm-local@NAME.service instead");
+            log.Warn("spm-node.service prevents this node from unpacking containers and from linking volumes with --now. Move the settings "
+                + "to /etc/spm/NAME.json, and enable spm-local@NAME.service instead");
         }
         var meter = new Meter(NodeMetrics.MeterName);
         using var page = new MetricsPage(meter);

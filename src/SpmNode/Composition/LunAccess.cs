@@ -60,7 +60,7 @@ static class LunAccess
     {
         if (IsDirectory(given))
         {
-            throw Refusal.Unsupported($"{given} is a directory: a domain on files {why}.");
+            throw Refusal.Unsupported($"{given} is a directory: a file domain {why}.");
         }
     }
 

@@ -41,7 +41,8 @@ static class NodeComposition
         var history = new HistoryQueue(
             identity, () => node!.SpmRole?.Term?.Fence, () => node!.Leader(), peers.Events, fence => new TermHistory(new EventStore(events, fence)), ThisHost.BootClock)
         {
-            OnNoted = metrics.Noted, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn($"the pool's history is not written now: {why}"),
+            OnNoted = metrics.Noted, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn(
+                $"the pool's event log cannot be written at the moment: {why}"),
         };
         var parts = kind(new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log));
         node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
@@ -81,11 +82,12 @@ static class NodeComposition
     {
         if (options.InsecureListen)
         {
-            yield return $"whoever reaches {options.Listen} over the network may do everything (--insecure-listen): only the hosts of the pool should";
+            yield return $"any client that can reach {options.Listen} over the network has full access (--insecure-listen): only the hosts "
+                + "of the pool should be able to reach it";
         }
         else if (options.Loopback == "open")
         {
-            yield return "unsafe: every user of this host may do everything (--loopback open)";
+            yield return "unsafe: every user of this host has full access (--loopback open)";
         }
     }
 

@@ -29,7 +29,7 @@ static class NodeHost
         {
             return await RunAsync(options, [], log, stop);
         }
-        for (var taken = new HashSet<int>(); ; log.Say($"host id {options.HostId} was taken in this moment; looking for another one"))
+        for (var taken = new HashSet<int>(); ; log.Say($"host id {options.HostId} was just taken by another host; looking for another one"))
         {
             try
             {
@@ -116,7 +116,8 @@ static class NodeHost
         catch (IOException full)
         {
             // On a disk without space, too, guests want to go on.
-            log.Warn($"the address of this node is not written down: {full.Message}. Make room there; until then commands find it at its socket only, as root");
+            log.Warn($"the address of this node could not be saved: {full.Message}. Free some space there; until then, commands find the "
+                + "node only at its socket, as root");
         }
         log.Say($"node '{options.Name}' of domain {domain.Uuid}, API at {address.Url}");
         if (address.Explain() is { } limited)
@@ -137,7 +138,8 @@ static class NodeHost
             || (options.WatchdogTimeoutSeconds is { } watchdog && TimeSpan.FromSeconds(watchdog) != pool.WatchdogTimeout))
         {
             throw Refusal.Conflict(
-                $"this node is configured for other timeouts than the pool has (io timeout {options.IoTimeoutSeconds} s, watchdog timeout {options.WatchdogTimeoutSeconds} s). Leave them out, or join another pool. The pool's:\n{pool.Explain()}");
+                $"this node's timeouts (I/O timeout {options.IoTimeoutSeconds} s, watchdog timeout {options.WatchdogTimeoutSeconds} s) "
+                + $"differ from the pool's. Omit them, or join another pool. The pool's timeouts:\n{pool.Explain()}");
         }
     }
 
@@ -150,7 +152,7 @@ static class NodeHost
         }
         catch (IOException)
         {
-            throw Refusal.Conflict($"another node runs with the state directory {state}. Stop it, or give this one its own --state.");
+            throw Refusal.Conflict($"another node is running with the state directory {state}. Stop it, or give this one its own --state.");
         }
     }
 
@@ -172,7 +174,7 @@ static class NodeHost
         catch (SocketException failed)
         {
             socket.Dispose();
-            throw Refusal.Conflict($"the API cannot listen on {address}: {failed.Message}. Give --listen another port.");
+            throw Refusal.Conflict($"the API cannot listen on {address}: {failed.Message}. Choose another port with --listen.");
         }
     }
 

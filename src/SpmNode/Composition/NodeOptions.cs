@@ -51,14 +51,14 @@ sealed class NodeOptions
     public string State { get; set; } = DefaultState;
 
     /// <summary>Where the sockets of active volumes are; <c>/run/spm</c>, or <c>run</c> in another state directory unless its path is too long.</summary>
-    [Description("directory for the sockets of active volumes; by default /run/spm, or run in a state directory of your own")]
+    [Description("directory for the sockets of active volumes; by default /run/spm, or 'run' in a custom state directory")]
     public string? RunDirectory { get; set; }
 
     /// <summary><c>nbd</c>: this node serves volumes on sockets. <c>dm</c>: the kernel maps them, as LVM does. <c>auto</c>: <c>dm</c> with its tail wherever that can be had.</summary>
     public string Activation { get; set; } = "nbd";
 
     /// <summary>Serve sockets by io_uring where the kernel allows it.</summary>
-    [Description("serve guests' sockets by io_uring where the kernel allows it; false: by threads, which is slower")]
+    [Description("serve guests' sockets with io_uring if the kernel allows it; false: use threads, which is slower")]
     public bool Ring { get; set; } = true;
 
     /// <summary>R21: <c>none</c> (unsafe), <c>wdmd</c>, or the path of a watchdog device such as <c>/dev/watchdog</c>.</summary>
@@ -68,19 +68,19 @@ sealed class NodeOptions
     public string? Sleep { get; set; }
 
     /// <summary>R19: when given, the io timeout that the pool must have.</summary>
-    [Description("when given, a domain with another io timeout is refused")]
+    [Description("if set, a domain with a different I/O timeout is refused")]
     public int? IoTimeoutSeconds { get; set; }
 
     /// <summary>R19: when given, the watchdog timeout that the pool must have.</summary>
-    [Description("when given, a domain with another watchdog timeout is refused")]
+    [Description("if set, a domain with a different watchdog timeout is refused")]
     public int? WatchdogTimeoutSeconds { get; set; }
 
     /// <summary>R25: the kernel kills this process at the deadline of an SPM that did not end its term, also when it is stopped.</summary>
-    [Description("a kernel timer kills an SPM that does not stop at its deadline; false takes this protection away, and is for tests only")]
+    [Description("a kernel timer kills an SPM that does not stop at its deadline; false disables this protection and is for tests only")]
     public bool KillTimer { get; set; } = true;
 
     /// <summary>Compile at start what the first extend and the first takeover need. Off for emulated machines, where that takes minutes.</summary>
-    [Description("compile the code for extends and takeovers at start; false for emulated machines, where that takes minutes")]
+    [Description("compile the code for extends and takeovers at startup; set to false on emulated machines, where that takes minutes")]
     public bool WarmUp { get; set; } = true;
 
     /// <summary>For a file standing in for a LUN: 512 (default) or 4096.</summary>

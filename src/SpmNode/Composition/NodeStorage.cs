@@ -15,7 +15,8 @@ sealed record NodeStorage(ILeaseGround Ground, Func<NodeParts, KindParts> Kind) 
         {
             if (options.Activation == "dm")
             {
-                throw Refusal.Unsupported($"{there.Path} is a directory, and the kernel maps volumes of LUNs only. Leave 'activation' out: guests open the files themselves.");
+                throw Refusal.Unsupported($"{there.Path} is a directory, and the kernel maps only volumes on LUNs. Omit 'activation': "
+                    + "guests open the files directly.");
             }
             var files = await FileDomain.OpenAsync(there.Open());
             return new NodeStorage(files, parts => FileParts.Create(parts, files));
@@ -26,7 +27,7 @@ sealed record NodeStorage(ILeaseGround Ground, Func<NodeParts, KindParts> Kind) 
             var group = await PoolDomain.OpenAsync(lun);
             foreach (var device in group.Devices.Missing())
             {
-                log.Warn($"{device} is not seen by this host: volumes that lie there cannot be used here");
+                log.Warn($"{device} is not visible on this host: volumes stored on it cannot be used here");
             }
             return new NodeStorage(group, parts => VolumeGroupParts.Create(parts, group));
         }

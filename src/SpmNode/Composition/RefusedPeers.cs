@@ -25,7 +25,9 @@ sealed class RefusedPeers(NodeMetrics metrics, TimeProvider clock, ILogger log)
         }
         said[at] = clock.GetTimestamp();
         log.Warn(answers
-            ? $"whoever answers at {at} does not have the key of the host that should be there, and is not asked. Does another program have that address?"
-            : $"a program at {at} wants to be a host of this pool, and no host has its key: it is refused. Does that host use the same LUN?");
+            ? $"the peer at {at} does not have the key of the expected host, so no requests are sent to it. "
+                + "Check whether another program uses that address"
+            : $"a peer at {at} claims to be a host of this pool, but its key matches no host: it is refused. "
+                + "Check that it uses the same LUN");
     }
 }

@@ -27,8 +27,8 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
         {
             if (now != last)
             {
-                log.Warn($"the node waits for its LUN, and starts when it is there: {now}");
-                Tell(new ServiceState($"STATUS=waits for its LUN: {now}"));
+                log.Warn($"the node is waiting for its LUN and starts when it appears: {now}");
+                Tell(new ServiceState($"STATUS=waiting for its LUN: {now}"));
             }
             await Task.Delay(Pace, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested)
@@ -65,7 +65,7 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
         {
             if (!isUnheard)
             {
-                log.Warn($"systemd is not told how this node is: {unheard.Message} (NOTIFY_SOCKET)");
+                log.Warn($"cannot report this node's status to systemd: {unheard.Message} (NOTIFY_SOCKET)");
             }
             isUnheard = true;
         }

@@ -20,7 +20,9 @@ static class SocketPlace
         {
             var asked = Path.Combine(chosen, $"{domain}");
             return Fits(asked) ? asked : throw Refusal.Invalid(
-                $"'runDirectory' has {Encoding.UTF8.GetByteCount(chosen)} bytes, {NbdServer.PathBytesMax - NameBytes - 37} are the most: the path of a socket has {NbdServer.PathBytesMax}, and two uuids follow. Choose a shorter one.");
+                $"'runDirectory' is {Encoding.UTF8.GetByteCount(chosen)} bytes long, but the limit is "
+                + $"{NbdServer.PathBytesMax - NameBytes - 37}: a socket path is limited to {NbdServer.PathBytesMax} bytes, and two UUIDs "
+                + "are appended. Choose a shorter path.");
         }
         var usual = Path.Combine(options.State == NodeOptions.DefaultState ? Default : Path.Combine(options.State, "run"), $"{domain}");
         return Fits(usual) ? usual : Path.Combine(Default, ShortNameOf(usual));

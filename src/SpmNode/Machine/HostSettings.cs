@@ -22,7 +22,8 @@ sealed record HostSettings(string Lun, string? Name, string Listen, string Watch
     {
         if (File.Exists(path))
         {
-            throw Refusal.Conflict($"this host is set up already: {path} is there. 'spm doctor' says how it is. To begin anew, stop the node and remove that file.");
+            throw Refusal.Conflict($"this host is already set up: {path} exists. 'spm doctor' checks the setup. To start over, stop the "
+                + "node and remove that file.");
         }
     }
 

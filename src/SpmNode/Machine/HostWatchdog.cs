@@ -13,14 +13,16 @@ static class HostWatchdog
         var problem = Problem(Device)
             ?? (WatchdogFile.IsActive(WatchdogFile.FirstWatchdog) ? $"{Device} is in use, for example by systemd or watchdog-mux" : null);
         return (Problem("wdmd") is null ? "wdmd" : problem is null ? Device : null) is { } usable
-            ? (usable, $"{usable}: resets this host when it hangs")
-            : ("none", $"none: {problem}. When this host hangs, a late write may reach the LUN");
+        ? (usable, $"{usable}: resets this host if it hangs") : ("none",
+            $"none: {Problem(Device)}. If this host hangs, a late write may reach the LUN");
     }
 
     /// <param name="setting">What a node is given; not <c>none</c>.</param>
     /// <returns>Why a node cannot use it; null when it can, as far as is seen from outside.</returns>
     public static string? Problem(string setting) =>
-        setting == "wdmd" ? File.Exists(WdmdWatchdog.DefaultSocket) ? null : $"wdmd does not run ({WdmdWatchdog.DefaultSocket} is not there)"
-        : !File.Exists(setting) ? $"{setting} is not there; load its driver"
-        : new WatchdogFile(setting).IsUnstoppable ? $"{setting} cannot be stopped once it was opened (nowayout); load its driver with nowayout=0" : null;
+        setting == "wdmd" ? File.Exists(WdmdWatchdog.DefaultSocket) ? null
+            : $"wdmd is not running ({WdmdWatchdog.DefaultSocket} does not exist)"
+        : !File.Exists(setting) ? $"{setting} does not exist; load its driver"
+        : new WatchdogFile(setting).IsUnstoppable ? $"{setting} cannot be stopped once opened (nowayout); "
+            + "load its driver with nowayout=0" : null;
 }

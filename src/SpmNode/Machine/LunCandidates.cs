@@ -40,8 +40,10 @@ sealed class LunCandidates(string sysfs = "/sys")
         {
             [var only] => only,
             [] => throw Refusal.NotFound(
-                $"no empty LUN of at least {SizeText.Format(DomainLimits.SmallestLunBytes)} is connected to this host. {(found.Count == 0 ? "Map one to it, and log in (iscsiadm, multipath -ll)" : $"Seen: {Describe(found)}")}. Or name one: --lun."),
-            var several => throw Refusal.Conflict($"which LUN? {Describe(several)}. Name it: --lun."),
+                $"no empty LUN of at least {SizeText.Format(DomainLimits.SmallestLunBytes)} is connected to this host. "
+                + $"{(found.Count == 0 ? "Map one to it, and log in (iscsiadm, multipath -ll)" : $"Found: {Describe(found)}")}. Or specify "
+                + "one with --lun."),
+            var several => throw Refusal.Conflict($"several LUNs are possible: {Describe(several)}. Choose one with --lun."),
         };
     }
 
@@ -51,7 +53,8 @@ sealed class LunCandidates(string sysfs = "/sys")
         using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
         DeviceOpening.RefuseUsed(lun.Path);
         var signatures = await DeviceProbe.ProbeAsync(lun.Metadata);
-        return new LunCandidate(path, lun.SizeBytes, signatures.Count > 0 ? string.Join(", ", signatures) : await IsBlankAsync(lun.Metadata) ? null : "data of an unknown kind");
+        return new LunCandidate(path, lun.SizeBytes,
+            signatures.Count > 0 ? string.Join(", ", signatures) : await IsBlankAsync(lun.Metadata) ? null : "unrecognized data");
     }
 
     /// <summary>Not everything that people keep on a LUN has a signature: a database, an encrypted disk, a foreign file system.</summary>

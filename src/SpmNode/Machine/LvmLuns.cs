@@ -35,7 +35,8 @@ static class LvmLuns
             var group = (await device.ReadGroupAsync()).Group;
             if (group is not null && PoolTags.StateOf(group.Tags) != DomainState.Ready)
             {
-                throw Refusal.Conflict($"{path} belongs to volume group '{group.Name}', which is not a storage domain: this host may need it. Nothing is changed.");
+                throw Refusal.Conflict($"{path} belongs to volume group '{group.Name}', which is not a storage domain: "
+                    + "this host may need it. Nothing was changed.");
             }
             members.UnionWith(group?.PhysicalVolumes.Select(pv => pv.Uuid.Compact) ?? []);
             var pv = (await NewPhysicalVolume.ReadLabelAsync(device.Metadata))?.PvUuid.Compact;
@@ -47,7 +48,8 @@ static class LvmLuns
             found.Add(new HostLun(path, names, stable, pv));
         }
         return labels.FirstOrDefault(label => !members.Contains(label.Pv)) is { Path: { } stray }
-            ? throw Refusal.Conflict($"{stray} is a physical volume of no storage domain given here: this host may need it. If it is a further device of a pool, give the pool's first one, too.")
+            ? throw Refusal.Conflict($"{stray} is a physical volume that belongs to none of the specified storage domains: this host may "
+                + "need it. If it is an additional device of a pool, specify the pool's first device too.")
             : found;
     }
 }

@@ -21,13 +21,15 @@ static class MachineCheck
     static readonly TimeSpan patience = TimeSpan.FromSeconds(10);
 
     static readonly (string Program, string For)[] programs =
-        [("qemu-img", "images of volumes (Debian: qemu-utils)"), ("qemu-storage-daemon", "imports, exports and copies (Debian: qemu-system-common)"), ("setpriv", "tools that end with the node (Debian: util-linux)")];
+        [("qemu-img", "volume images (Debian: qemu-utils)"),
+            ("qemu-storage-daemon", "imports, exports and copies (Debian: qemu-system-common)"), ("setpriv",
+            "stopping child processes when the node exits (Debian: util-linux)")];
 
     public static async Task<IReadOnlyList<Finding>> RunAsync(NodeOptions options)
     {
         var found = programs.Select(one => QemuProcess.Find(one.Program) is { } path ? Fine("program", path) : Wrong("program", $"{one.Program} is missing; it is needed for {one.For}")).ToList();
         var storage = await StorageAsync(options);
-        found.Add(storage.Any(one => one.Place == Files) ? Fine("watchdog", "is not needed for a domain on files") : Watchdog(options.Watchdog));
+        found.Add(storage.Any(one => one.Place == Files) ? Fine("watchdog", "not needed for a file domain") : Watchdog(options.Watchdog));
         found.Add(State(options.State));
         return [.. found, .. storage];
     }
@@ -50,7 +52,9 @@ static class MachineCheck
         catch (TimeoutException)
         {
             var map = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)).Find(LunAccess.PathOf(options.Lun!));
-            return [Wrong("LUN", $"{options.Lun} does not answer within {patience.TotalSeconds:0} s. {(map is null ? "Look at the storage, and at the network to it" : $"{map.Usable} of {map.Paths.Count} paths to it are usable (multipath -ll)")}")];
+            return [Wrong("LUN", $"{options.Lun} did not respond within {patience.TotalSeconds:0} s. "
+                + (map is null ? "Check the storage and the network to it"
+                    : $"{map.Usable} of {map.Paths.Count} paths to it are usable (multipath -ll)"))];
         }
     }
 
@@ -61,14 +65,18 @@ static class MachineCheck
         return
         [
             Fine(Files, $"{directory}, domain {domain.Uuid}"),
-            mount.WhyNotShared() is { } why ? Wrong("locks", $"{directory}: {why}. If other hosts use the domain, mount it with NFS 4 and without 'nolock'") : Fine("locks", $"those on {mount.FileSystem} keep other programs out"),
+            mount.WhyNotShared() is { } why
+                ? Wrong("locks", $"{directory}: {why}. If other hosts use the domain, mount it with NFS 4 and without 'nolock'")
+                : Fine("locks", $"locks on {mount.FileSystem} exclude other programs"),
         ];
     }
 
     static async Task<IReadOnlyList<Finding>> OwnDiskAsync(DomainPlace.Local place)
     {
         await using var store = await LocalAccess.ReadAsync(place);
-        return [Fine(Files, $"{place.Path}, of this host alone"), .. (await store.CheckAsync()).Where(finding => !finding.Ok), .. (await store.SpaceAsync()).Warnings.Select(warning => Wrong(Files, warning))];
+        return [Fine(Files, $"{place.Path}, local to this host"),
+            .. (await store.CheckAsync()).Where(finding => !finding.Ok),
+            .. (await store.SpaceAsync()).Warnings.Select(warning => Wrong(Files, warning))];
     }
 
     static async Task<IReadOnlyList<Finding>> LunAsync(NodeOptions options)
@@ -79,7 +87,8 @@ static class MachineCheck
         return
         [
             Fine("LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, domain {domain.Uuid}"),
-            .. missing.Select(device => Wrong("LUN", $"{device} of the domain is not seen by this host. Connect it, or name it with --device")),
+            .. missing.Select(device => Wrong("LUN",
+                $"the domain's device {device} is not visible on this host. Connect it, or specify it with --device")),
             .. await Task.WhenAll(lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(path => PathsAsync(path, domain))),
             .. lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(Alignment).OfType<Finding>(),
             await LvmAsync([.. lun.DevicePaths], options.SectorSize),
@@ -91,7 +100,7 @@ static class MachineCheck
         var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
         if (multipath.Find(path) is not { } map)
         {
-            return Fine("paths", $"{path} is no multipath device: it has one path");
+            return Fine("paths", $"{path} is not a multipath device: it has one path");
         }
         var limit = await multipath.QueueLimitAsync(map, CancellationToken.None);
         return map.Usable < map.Paths.Count ? Wrong("paths", $"{map.Usable} of {map.Paths.Count} paths to {path} are usable. Repair the others (multipath -ll)")
@@ -104,7 +113,8 @@ static class MachineCheck
         Sysfs.Text($"{Sysfs.DirectoryOf(path)}/alignment_offset") switch
         {
             null or "0" => null,
-            var offset => Wrong("alignment", $"{path} begins {offset} bytes beside a block of the storage, so that each write costs two. Map the whole LUN, not a partition"),
+            var offset => Wrong("alignment", $"{path} is misaligned by {offset} bytes against the storage's blocks, so each write costs "
+                + "two. Map the whole LUN, not a partition"),
         };
 
     static async Task<Finding> LvmAsync(string[] luns, int? sectorSize)
@@ -112,16 +122,20 @@ static class MachineCheck
         var devices = Array.FindAll(luns, DeviceOpening.IsBlockDevice);
         return devices.Length == 0 ? Fine("lvm2", "cannot see a LUN that is a file") : await LvmLuns.PlanAsync(devices, sectorSize) switch
         {
-            null => Fine("lvm2", "is not installed"),
-            HostPlan.Nothing nothing => Fine("lvm2", $"leaves the LUN alone: {nothing.Why}"),
-            _ => Wrong("lvm2", $"of this host may open the LUN and change it. 'spm host setup {string.Join(' ', devices.Select(path => $"--lun {path}"))} --yes' prevents that"),
+            null => Fine("lvm2", "not installed"),
+            HostPlan.Nothing nothing => Fine("lvm2", $"ignores the LUN: {nothing.Why}"),
+            _ => Wrong("lvm2", "can open and change the LUN on this host. 'spm host setup "
+                + $"{string.Join(' ', devices.Select(path => $"--lun {path}"))} --yes' prevents that"),
         };
     }
 
     static Finding Watchdog(string chosen) => chosen switch
     {
-        "none" when HostWatchdog.Find() is { Setting: not "none" } there => Wrong("watchdog", $"none is used, and this host has one. Set \"watchdog\": \"{there.Setting}\" in the settings and start the node again"),
-        "none" => Wrong("watchdog", $"{HostWatchdog.Find().Words}. A virtual machine can have one (i6300esb); on others softdog helps unless the kernel itself hangs"),
+        "none" when HostWatchdog.Find() is { Setting: not "none" } there => Wrong("watchdog",
+            "this host has a watchdog, but none is configured. Set \"watchdog\": "
+            + $"\"{there.Setting}\" in the settings and restart the node"),
+        "none" => Wrong("watchdog", $"{HostWatchdog.Find().Words}. A virtual machine can have an emulated one (i6300esb); elsewhere "
+            + "softdog helps unless the kernel itself hangs"),
         var used => HostWatchdog.Problem(used) is { } problem ? Wrong("watchdog", problem) : Fine("watchdog", used),
     };
 

@@ -18,8 +18,8 @@ static class NodeUnit
     {
         if (Run("enable", "--now", Name) is { ExitCode: not 0, Errors: var why })
         {
-            throw Refusal.Unavailable($"the node does not start: {why.Trim()} 'journalctl -u spm-node' says why. "
-                + "Correct that, in the settings if need be, then run 'systemctl restart spm-node'.");
+            throw Refusal.Unavailable($"the node failed to start: {why.Trim()} See 'journalctl -u spm-node' for the cause. Fix it, in the "
+                + "settings if necessary, then run 'systemctl restart spm-node'.");
         }
     }
 

@@ -24,7 +24,8 @@ static class OwnAddress
         {
             [var only] => only,
             [] => throw NoNetwork(),
-            var several => throw Refusal.Conflict($"at which address do the other hosts find this one? It has {string.Join(", ", several)}. Give --address."),
+            var several => throw Refusal.Conflict($"this host has several addresses: {string.Join(", ", several)}. Use --address to "
+                + "specify the one at which other hosts reach it."),
         };
     }
 
@@ -45,7 +46,10 @@ static class OwnAddress
         catch (Exception silent) when (silent is SocketException or OperationCanceledException)
         {
             throw Refusal.Unavailable(
-                $"this host does not reach {host} at {there.Authority}: {(silent is SocketException failed ? failed.Message : $"no answer within {Patience.TotalSeconds:0} s")}. {(NodeAddress.IsForOwnHostOnly(url) ? NodeAddress.Advice("that node", url) : "Check the network between the two, and open TCP ports 7400 and 8400 in their firewalls")}");
+                $"this host cannot reach {host} at {there.Authority}: "
+                + $"{(silent is SocketException failed ? failed.Message : $"no response within {Patience.TotalSeconds:0} s")}. "
+                + (NodeAddress.IsForOwnHostOnly(url) ? NodeAddress.Advice("that node", url)
+                    : "Check the network between the two, and open TCP ports 7400 and 8400 in their firewalls"));
         }
     }
 
@@ -68,5 +72,6 @@ static class OwnAddress
     internal static string? OutsideOf(IEnumerable<string> table) => table.Skip(1).Select(line => line.Split('\t')).Where(columns => columns.Length > 7 && columns[1] == "00000000" && columns[7] == "00000000")
         .MinBy(columns => int.Parse(columns[6], CultureInfo.InvariantCulture))?[0];
 
-    static Refusal NoNetwork() => Refusal.Unavailable("this host has no address at which others could find it. Connect it to their network, or give --address.");
+    static Refusal NoNetwork() => Refusal.Unavailable(
+        "this host has no address at which other hosts could reach it. Connect it to their network, or specify --address.");
 }

@@ -23,9 +23,12 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
 {
     public IReadOnlyList<string[]> Rows =>
     [
-        ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName], ["address", $"{Settings.Listen}; other hosts find this one there"], ["watchdog", Watchdog],
-        .. Lvm is HostPlan.Change change ? (string[][])[["lvm2", $"{change.Added.Count} lines in /etc/lvm/lvmlocal.conf keep this host's lvm2 away from the LUN"]] : [],
-        ["settings", Choice.Config], ["service", HasUnit ? "spm-node starts now, and whenever this host does" : $"none for these settings: start the node with '{Start}'"],
+        ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName],
+        ["address", $"{Settings.Listen}; other hosts reach this one there"], ["watchdog", Watchdog],
+        .. Lvm is HostPlan.Change change ? (string[][])[["lvm2",
+            $"{change.Added.Count} lines in /etc/lvm/lvmlocal.conf hide the LUN from this host's lvm2"]] : [],
+        ["settings", Choice.Config],
+        ["service", HasUnit ? "spm-node starts now and at every boot" : $"none for these settings: start the node with '{Start}'"],
     ];
 
     /// <summary>The command that starts a node with these settings.</summary>
@@ -38,9 +41,11 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         var lun = choice.Lun is { } given ? await LunCandidates.LookAsync(given, choice.SectorSize) : await new LunCandidates().ChooseAsync();
         if (lun.Holds is { } there)
         {
-            throw Refusal.Conflict($"{lun.Path} is not empty: {there}. Nothing was done. If it is the LUN of a pool, 'spm join --lun {lun.Path}' adds this host to it. If what is there may be lost, 'spm domain create --wipe' and then 'spm join' do it.");
+            throw Refusal.Conflict($"{lun.Path} is not empty: {there}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "
+                + $"{lun.Path}' adds this host to it. To overwrite its content, run 'spm domain create --wipe' and then 'spm join'.");
         }
-        return await OfAsync(choice, lun.Path, [lun.Path], $"a new one on {lun.Path}, {SizeText.Format(lun.SizeBytes)}", null, () => Task.FromResult(OwnAddress.Choose()));
+        return await OfAsync(choice, lun.Path, [lun.Path], $"new, on {lun.Path}, {SizeText.Format(lun.SizeBytes)}",
+            null, () => Task.FromResult(OwnAddress.Choose()));
     }
 
     /// <summary>For every other host: what it has to know stands on the LUN.</summary>
@@ -55,10 +60,13 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         // A cloned machine has the id of its original, and another address.
         if (hosts.FirstOrDefault(host => host.Name == name && (host.MachineId != machine || !IsHere(host.Url))) is { } namesake)
         {
-            throw Refusal.Conflict($"another host of this pool is called '{name}', at {namesake.Url}. Give this one another name: --name.");
+            throw Refusal.Conflict(
+                $"another host of this pool, at {namesake.Url}, is already named '{name}'. Choose another name with --name.");
         }
         var description = domain.Group.Name;
-        var known = hosts.Count == 0 ? "no host runs in it now" : $"with {string.Join(", ", hosts.Take(5).Select(host => host.Name))}{(hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "")}";
+        var known = hosts.Count == 0 ? "no host is currently running"
+            : $"with {string.Join(", ", hosts.Take(5).Select(host => host.Name))}"
+                + (hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "");
         return await OfAsync(choice, choice.Lun!, [.. lun.DevicePaths], $"domain {description} on {choice.Lun}, {known}", domain.Uuid, () => AddressAsync(hosts));
     }
 
@@ -69,18 +77,18 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         {
             using var lun = LunAccess.OpenLun(Lun, readOnly: false, Choice.SectorSize);
             var made = await LunAccess.Creator(lun).CreateAsync(new DomainOptions(Guid.NewGuid(), "", Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds));
-            tell($"made domain {made.Uuid}");
+            tell($"created domain {made.Uuid}");
         }
         if (Lvm is HostPlan.Change change)
         {
             new LvmFolder("/").Write(change.Local, keep: true);
-            tell("told lvm2 to leave the LUN alone");
+            tell("configured lvm2 to ignore the LUN");
         }
         Settings.Write(Choice.Config);
         tell($"wrote {Choice.Config}");
         if (HasUnit)
         {
-            tell("starting the node; it takes its place in the pool within half a minute");
+            tell("starting the node; it joins the pool within half a minute");
             NodeUnit.Start();
         }
     }
@@ -89,7 +97,7 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
     {
         if (Volumes.SpmVolume.HostRecord.NameProblem(choice.Name ?? Environment.MachineName) is { } problem)
         {
-            throw Refusal.Invalid($"{problem}. Give another --name.");
+            throw Refusal.Invalid($"{problem}. Choose another --name.");
         }
         var (watchdog, words) = choice.Watchdog is { } chosen ? (chosen, chosen) : HostWatchdog.Find();
         var settings = new HostSettings(LunAccess.StableNameOf(lun), choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
@@ -104,7 +112,8 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
     {
         var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0 && !System.Net.IPAddress.TryParse(address, out _);
         return endpoint is not null && OwnAddress.IsOwn(endpoint.Address) ? $"{(hasPort ? endpoint : new System.Net.IPEndPoint(endpoint.Address, NodeAddress.UsualPort))}"
-            : throw Refusal.Invalid($"'{address}' is no address of this host. It has {string.Join(", ", ThisHost.Addresses())}: give one of them, with a port (192.0.2.1:7400) or without.");
+            : throw Refusal.Invalid($"'{address}' is not an address of this host, which has {string.Join(", ", ThisHost.Addresses())}. "
+                + "Specify one of these, with or without a port (192.0.2.1:7400).");
     }
 
     static async Task<System.Net.IPAddress> AddressAsync(IReadOnlyList<Volumes.SpmVolume.HostRecord> hosts)

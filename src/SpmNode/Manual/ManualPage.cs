@@ -13,10 +13,10 @@ static class ManualPage
         The settings of this host's node.
         .TP
         /run/spm
-        Its socket, and those of the volumes that are active.
+        The node's socket, and the sockets of active volumes.
         .TP
         /var/lib/spm
-        What must survive the process.
+        Persistent state.
 
         """;
 
@@ -24,13 +24,13 @@ static class ManualPage
         .SH EXIT STATUS
         .TP
         0
-        done
+        success
         .TP
         1
         refused or failed; the reason is on stderr
         .TP
         2
-        wrong usage
+        usage error
 
         """;
 

@@ -49,7 +49,8 @@ sealed class AuthorityKeeper(
 
     /// <summary>For people; null when all is well.</summary>
     public string? Problem => inVain > PatientLooks
-        ? "people on other machines are not answered: no host that runs has the key of the pool's authority. Start the hosts that had it, or make a new one with 'spm access ca --renew'"
+        ? "remote clients cannot be served: no running host has the key of the pool's CA. Start the hosts that had it, or create a new CA "
+            + "with 'spm access ca --renew'"
         : null;
 
     public ValueTask<Caller?> FindAsync(AccessToken token) => tokens.FindAsync(token);
@@ -64,7 +65,7 @@ sealed class AuthorityKeeper(
             }
             catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
             {
-                log.Tell(LogLevel.Debug, $"the pool's authority: {later.Message}");
+                log.Tell(LogLevel.Debug, $"the pool's CA: {later.Message}");
             }
             await Task.Delay(own is null ? Seeking : Looking, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -133,7 +134,8 @@ sealed class AuthorityKeeper(
     async Task<Authority> MakeAsync(string? replaces, Authority made)
     {
         PrivateFile.Write(FileOf(made.Pin), made.Key);
-        await (leading() ?? throw Refusal.NotLeader("this host is not the SPM any more. Try again.")).SetAuthorityAsync(made.Certificate, replaces);
+        await (leading() ?? throw Refusal.NotLeader(
+            "this host is no longer the SPM. Try again.")).SetAuthorityAsync(made.Certificate, replaces);
         inVain = 0;
         Use(made);
         return made;

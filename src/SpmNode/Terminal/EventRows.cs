@@ -6,7 +6,7 @@ namespace OvirtSpm.SpmNode.Terminal;
 /// <summary>The pool's history as tables show it.</summary>
 static class EventRows
 {
-    public static readonly string[] Columns = ["TIME (UTC)", "HOST", "KIND", "WHAT"];
+    public static readonly string[] Columns = ["TIME (UTC)", "HOST", "KIND", "EVENT"];
 
     /// <summary>In the order in which it happened; what other hosts tell is recorded a little later.</summary>
     public static IEnumerable<string[]> Of(IEnumerable<PoolEvent> events) => events.OrderBy(one => one.Time).Select(Of);
@@ -14,6 +14,6 @@ static class EventRows
     public static string[] Of(PoolEvent one) =>
     [
         one.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss.fff", CultureInfo.InvariantCulture), one.Host ?? "", one.Kind,
-        one.Text + (one.By is { } who ? $" (asked for by {who})" : "") + (one.Number is null ? " (not recorded yet)" : ""),
+        one.Text + (one.By is { } who ? $" (requested by {who})" : "") + (one.Number is null ? " (not recorded yet)" : ""),
     ];
 }

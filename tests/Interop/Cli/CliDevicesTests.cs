@@ -53,7 +53,8 @@ public sealed class CliDevicesTests
         // To the last extent: what is given afterwards lies where the metadata areas were.
         var free = (await CliSpm.RunAsync("domain", "info", "--lun", one.Path, "--json")).Succeeded().Json.GetProperty("freeBytes").GetInt64();
         (await CliSpm.RunAsync("volume", "create", "--lun", one.Path, "--size", $"{free}", "--format", "raw", "--no-zero", "--alias", "full")).Succeeded();
-        Assert.Contains("did not become larger", (await CliSpm.RunAsync("domain", "resize-device", "--lun", one.Path)).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("has not grown",
+            (await CliSpm.RunAsync("domain", "resize-device", "--lun", one.Path)).Succeeded().Output, StringComparison.Ordinal);
         foreach (var (lun, gib) in new[] { (one, 14), (two, 3) })
         {
             using var file = File.OpenHandle(lun.Image, FileMode.Open, FileAccess.ReadWrite);

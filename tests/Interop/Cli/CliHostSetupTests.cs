@@ -56,7 +56,7 @@ public sealed class CliHostSetupTests
         Assert.Equal(local, File.Exists($"{etc}/lvmlocal.conf.before-spm") ? File.ReadAllText($"{etc}/lvmlocal.conf.before-spm") : null);
 
         var after = Said(etc);
-        Assert.Contains("There is nothing to do", (await SetupAsync("--lun", $"{names}/lun", "--yes")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("Nothing to do", (await SetupAsync("--lun", $"{names}/lun", "--yes")).Succeeded().Output, StringComparison.Ordinal);
         Assert.Equal(after, Said(etc));
 
         Assert.Contains("Nothing was written", (await SetupAsync("--undo")).Succeeded().Output, StringComparison.Ordinal);

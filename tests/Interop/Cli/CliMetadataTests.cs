@@ -86,7 +86,7 @@ public sealed class CliMetadataTests
         File.WriteAllText(files.PathOf("moved"), Moved(text));
         (await RestoreAsync(files.PathOf("moved"))).Refused("nothing was restored", "special volume");
         File.WriteAllBytes(files.PathOf("garbage"), [.. Enumerable.Range(0, 9999).Select(i => (byte)(i * 7))]);
-        (await RestoreAsync(files.PathOf("garbage"))).Misused("does not hold the metadata of a volume group");
+        (await RestoreAsync(files.PathOf("garbage"))).Misused("does not contain volume group metadata");
         (await RestoreAsync(files.PathOf("absent"))).Refused("could not find");
         (await CliSpm.RunAsync("metadata", "restore", "--lun", lun.Path, "--file", dump)).Refused("--yes");
         (await CliSpm.RunAsync("metadata", "dump", "--lun", lun.Path, "--output", dump)).Refused("already exists");

@@ -32,7 +32,8 @@ sealed record CliResult(string Command, int ExitCode, string Output, string Erro
         var all = Output + Error;
         Assert.False(
             all.Contains("Unhandled exception", StringComparison.OrdinalIgnoreCase) || all.Contains("at OvirtSpm.", StringComparison.Ordinal)
-            || all.Contains("at System.", StringComparison.Ordinal) || all.Contains("defect", StringComparison.Ordinal), ToString());
+            || all.Contains("at System.", StringComparison.Ordinal) || all.Contains("defect", StringComparison.Ordinal)
+            || all.Contains("a bug in this program", StringComparison.Ordinal), ToString());
         Assert.True(ExitCode is 0 or 1 or 2, ToString());
         return this;
     }

@@ -33,11 +33,11 @@ public sealed class ImageVerbTests
         await File.WriteAllBytesAsync(raw, new byte[1 << 20], TestContext.Current.CancellationToken);
         foreach (var verb in new[] { "info", "end", "check", "map" })
         {
-            (await CliSpm.RunAsync("image", verb, raw)).Refused("does not begin with the qcow2 magic", "Give the format");
+            (await CliSpm.RunAsync("image", verb, raw)).Refused("does not begin with the qcow2 magic", "Specify the format");
             (await CliSpm.RunAsync("image", verb, qemu.PathOf("absent"))).Refused("could not find");
             (await CliSpm.RunAsync("image", verb, Path.GetTempPath())).Refused("neither a block device nor a regular file");
         }
-        (await CliSpm.RunAsync("image", "end")).Misused("give either a file");
+        (await CliSpm.RunAsync("image", "end")).Misused("specify either a file");
 
         var damaged = await qemu.CreateAsync("dirty", "lazy_refcounts=on", "1G");
         await qemu.WriteAndDieAsync(damaged, "write 0 1M");

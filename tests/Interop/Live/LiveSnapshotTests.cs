@@ -91,7 +91,7 @@ public sealed class LiveSnapshotTests
         await pool.RefusedAsync(new GuestWork.Snapshot("s2") { Guest = "vm" }, "no QMP response");
 
         await node.DeactivateAsync("db");
-        await pool.RefusedAsync("snapshot revert db empty", "Give --yes");
+        await pool.RefusedAsync("snapshot revert db empty", "Use --yes");
         await pool.SpmAsync("snapshot revert db empty --yes");
         await pool.SpmAsync("snapshot delete db empty");
         Assert.Equal(0, await pool.WritesInAsync("db"));

@@ -66,7 +66,9 @@ public sealed class CutNetworkTests : IAsyncLifetime
         Assert.True(answers.Length >= 30 && done >= 0.95 * answers.Length, string.Join('\n', answers));
         var next = await LeaderAsync(asking);
         Assert.Contains("does not reach it over the network", (await machines[asking].TypeAsync($"spm status --url http://{AddressOf(asking)}:7400")).Succeeded().Output, StringComparison.Ordinal);
-        Assert.Contains("live, not reached", (await machines[asking].TypeAsync($"spm host list --url http://{AddressOf(asking)}:7400")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("live, unreachable",
+            (await machines[asking].TypeAsync($"spm host list --url http://{AddressOf(asking)}:7400")).Succeeded().Output,
+            StringComparison.Ordinal);
 
         await machines[spm].PlugAsync(true);
         var healed = await NodeCluster.WaitAsync("the host whose cable was pulled reaches the others", async () =>

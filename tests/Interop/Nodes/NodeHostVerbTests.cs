@@ -67,7 +67,7 @@ public sealed class NodeHostVerbTests
         await RefusedAsync(cluster, "is alive: it renewed", Confirm($"{other.HostId}", $"host{other.HostId}"));
         await RefusedAsync(cluster, "it is alive", Confirm($"{spm.HostId}", $"host{spm.HostId}"));
         await RefusedAsync(cluster, "was never used", Confirm("9", "x"));
-        await RefusedAsync(cluster, "say which machine is dead", "host", "confirm-dead", $"{other.HostId}", "--url", spm.Url);
+        await RefusedAsync(cluster, "confirm which host is dead", "host", "confirm-dead", $"{other.HostId}", "--url", spm.Url);
         await other.KillAsync();
         await RefusedAsync(cluster, $"is named 'host{other.HostId}', not 'wrong'", Confirm($"{other.HostId}", "wrong"));
         await Assert.ThrowsAsync<Refusal>(() => spm.Client.AskAsync(new DeleteVolumeRequest($"{volume}")));
@@ -75,7 +75,7 @@ public sealed class NodeHostVerbTests
         await NodeCluster.WaitAsync("its silence proves it dead", async () =>
             (await spm.Client.HostsAsync()).Single(host => host.HostId == other.HostId).State == "dead");
         var said = await MustAsync(cluster, Confirm($"host{other.HostId}", $"host{other.HostId}"));
-        Assert.Contains("1 volume is free again", said, StringComparison.Ordinal);
+        Assert.Contains("1 volume released", said, StringComparison.Ordinal);
         await spm.SaysAsync("was confirmed dead");
         await spm.Client.AskAsync(new DeleteVolumeRequest($"{volume}"));
         // It comes back after all: nothing is served that is not marked any more.

@@ -31,7 +31,7 @@ public sealed class NodeIdentityTests
         Assert.Contains("waiting up to 8 s for it to exit", tries[0].Errors, StringComparison.Ordinal);
         Assert.Contains("host id 1", tries[1].Errors, StringComparison.Ordinal);
         Assert.Contains("the name 'host1' is used by host id 1", tries[2].Errors, StringComparison.Ordinal);
-        Assert.Contains("another node runs with the state directory", tries[3].Errors, StringComparison.Ordinal);
+        Assert.Contains("another node is running with the state directory", tries[3].Errors, StringComparison.Ordinal);
         var after = await node.Client.StatusAsync();
         Assert.Equal(("leading", generation), (after.Role, after.Generation));
         Assert.Equal("1", Path.GetFileName(cluster.StateOf(1)));

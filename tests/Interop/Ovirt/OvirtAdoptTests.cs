@@ -36,7 +36,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
 
         // Asked again nothing happens; and it can be led: one more commit, of a new epoch.
         var adopted = domain.Lun.Fingerprint();
-        Assert.Contains("there is nothing to do", (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("nothing to do",
+            (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Succeeded().Output, StringComparison.Ordinal);
         Assert.Equal(adopted, domain.Lun.Fingerprint());
 
         (await CliSpm.RunAsync("domain", "guard", "on", "--lun", domain.Path))
@@ -51,7 +52,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         domain.Lun.Lvm.MustRun("vgck", OvirtDomain.Uuid);
         (await CliSpm.RunAsync("metadata", "check", "--lun", domain.Path)).Succeeded();
         Assert.False((await CliSpm.RunAsync("domain", "info", "--lun", domain.Path, "--json")).Succeeded().Json.GetProperty("adopted").GetBoolean());
-        Assert.Contains("there is nothing to do", (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("nothing to do",
+            (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Succeeded().Output, StringComparison.Ordinal);
     }
 
     [Fact]

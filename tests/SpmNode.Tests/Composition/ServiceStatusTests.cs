@@ -14,7 +14,7 @@ public sealed class ServiceStatusTests
         {
             var waiting = new ServiceStatus(systemd, new ListLogger()).AwaitAsync(() => LunAccess.WhyMissing(lun), default);
             Assert.False(waiting.IsCompleted);
-            Assert.Equal([$"STATUS=waits for its LUN: {lun} does not exist"], systemd.Told);
+            Assert.Equal([$"STATUS=waiting for its LUN: {lun} does not exist"], systemd.Told);
             File.WriteAllText(lun, "");
             Assert.True(await waiting.WaitAsync(Hang.Limit));
         }

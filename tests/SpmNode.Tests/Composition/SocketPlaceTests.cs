@@ -35,6 +35,7 @@ public class SocketPlaceTests
     public void A_run_directory_that_was_chosen_too_long_is_refused_at_the_start()
     {
         Assert.Equal($"/{new string('r', 23)}/{Domain}", SocketPlace.Of(new NodeOptions { RunDirectory = "/" + new string('r', 23) }, Domain));
-        Assert.StartsWith("'runDirectory' has 25 bytes, 24 are the most", Assert.Throws<Refusal>(() => SocketPlace.Of(new NodeOptions { RunDirectory = "/" + new string('r', 24) }, Domain)).Message);
+        Assert.StartsWith("'runDirectory' is 25 bytes long, but the limit is 24",
+            Assert.Throws<Refusal>(() => SocketPlace.Of(new NodeOptions { RunDirectory = "/" + new string('r', 24) }, Domain)).Message);
     }
 }

@@ -28,8 +28,8 @@ public sealed class MachineTests : IDisposable
     /// What has no signature may be all that somebody has.
     [Theory]
     [InlineData(null, null)]
-    [InlineData(5000L, "data of an unknown kind")]
-    [InlineData((8L << 20) - 1, "data of an unknown kind")]
+    [InlineData(5000L, "unrecognized data")]
+    [InlineData((8L << 20) - 1, "unrecognized data")]
     [InlineData(4L << 20, null)]
     public async Task A_LUN_with_data_at_either_end_is_not_empty(long? written, string? holds)
     {
@@ -84,7 +84,7 @@ public sealed class MachineTests : IDisposable
         HostSettings.RefuseSecond(path);
         new HostSettings("wwid:3600", null, "192.0.2.1:7400", "none").Write(path);
         Assert.Equal("{\n  \"lun\": \"wwid:3600\",\n  \"listen\": \"192.0.2.1:7400\",\n  \"watchdog\": \"none\",\n  \"activation\": \"auto\"\n}\n", File.ReadAllText(path));
-        Assert.Contains("set up already", Assert.Throws<Refusal>(() => HostSettings.RefuseSecond(path)).Message, StringComparison.Ordinal);
+        Assert.Contains("already set up", Assert.Throws<Refusal>(() => HostSettings.RefuseSecond(path)).Message, StringComparison.Ordinal);
     }
 
     void Device(string name, string place, params (string File, string Text)[] files)

@@ -57,7 +57,8 @@ public sealed class NodeSettingsTests
             File.WriteAllText(file, """{ "domain": "/srv/b" }""");
             Assert.Equal("/srv/b", Read("--host-id 1", file).Lun);
             File.WriteAllText(file, """{ "domain": "/srv/b", "lun": "/dev/sdb" }""");
-            Assert.Contains("two names of one setting", Assert.Throws<Refusal>(() => Read("--host-id 1", file)).Message, StringComparison.Ordinal);
+            Assert.Contains("two names for one setting",
+                Assert.Throws<Refusal>(() => Read("--host-id 1", file)).Message, StringComparison.Ordinal);
         }
         finally
         {
