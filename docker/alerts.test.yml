@@ -1,10 +1,11 @@
 # promtool test rules docker/alerts.test.yml
-# For each alert a case in which it fires and one, close to it, in which it stays silent. A value a+bxN is a and N steps of b, stale: the node answers no longer.
+# Each alert has a case in which it fires and a similar case in which it stays silent.
+# In a series, a+bxN means a followed by N increments of b, and stale means that the node has stopped responding.
 rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
-  - name: SpmMissing fires when nobody takes the role over, and names the pool
+  - name: SpmMissing fires when no host takes over, and names the pool
     interval: 15s
     input_series:
       - { series: 'spm_role{job="spm",host="hosta",role="leading"}', values: 1x4 stale }
@@ -16,12 +17,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: spm }
             exp_annotations:
-              summary: No host of 'spm' is the SPM
+              summary: Pool 'spm' has no SPM
               description: >-
-                A takeover should have ended by now. Guests that run go on until their disks need more space. Volumes cannot be created, changed or deleted.
+                Failover should have completed by now. Running guests continue until their disks need more space. Volumes cannot
+                be created, changed or deleted.
               runbook: docs/operating.md#no-host-becomes-spm
 
-  - name: SpmMissing is silent while another host takes over in the time that this may take
+  - name: SpmMissing is silent during a failover that completes within its time limit
     interval: 15s
     input_series:
       - { series: 'spm_role{job="spm",host="hosta",role="leading"}', values: 1x4 stale }
@@ -29,7 +31,7 @@ tests:
     promql_expr_test:
       - { expr: 'count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))', eval_time: 15m }
 
-  - name: SpmHostNotJoined fires when a start takes longer than it ever should
+  - name: SpmHostNotJoined fires when startup exceeds its time limit
     interval: 15s
     input_series:
       - { series: 'spm_role{job="spm",host="hosta",role="joining"}', values: 1x40 }
@@ -39,7 +41,7 @@ tests:
         eval_time: 5m
         exp_samples: [{ labels: '{alertname="SpmHostNotJoined",host="hosta"}', value: 1 }]
 
-  - name: SpmNodeDown fires for a node that is gone, not for one that is updated, and for no other job
+  - name: SpmNodeDown fires for a node that is down, not for one that is being upgraded, and not for other jobs
     interval: 15s
     input_series:
       - { series: 'up{job="spm",host="hosta"}', values: 0x40 }
@@ -50,7 +52,7 @@ tests:
         eval_time: 5m
         exp_samples: [{ labels: '{alertname="SpmNodeDown",host="hosta"}', value: 1 }]
 
-  - name: SpmHostNotReached fires for a cut network, not for a connection that is made again; without a label for the host it names the address
+  - name: SpmHostNotReached fires for a network outage, not for a reconnect, and shows the address if there is no host label
     interval: 15s
     input_series:
       - { series: 'spm_peers_unreachable{job="spm",instance="192.0.2.1:7400"}', values: 2x40 }
@@ -61,17 +63,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: spm, instance: "192.0.2.1:7400" }
             exp_annotations:
-              summary: 192.0.2.1:7400 does not reach 2 of the other hosts over the network
+              summary: 192.0.2.1:7400 cannot reach 2 of the other hosts over the network
               description: >-
-                These hosts live and use the LUN. If one of them is the SPM, guests on 192.0.2.1:7400 may get no more space. If several hosts do not reach one and the same host, look there first.
+                These hosts are alive and using the LUN. If one of them is the SPM, extend requests for guests on 192.0.2.1:7400
+                may fail. If several hosts cannot reach the same host, check that host first.
               runbook: docs/operating.md#which-host-is-the-spm
     promql_expr_test:
       - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmHostNotReached",instance="192.0.2.1:7400"}', value: 1 }]
 
-  # 1000 GiB: one pool loses 50 GiB an hour, the next 5, and the third once 450 GiB in a quarter of an hour.
-  - name: SpmPoolFullInADay fires for a pool that lasts 14 hours more, not for one that lasts a week or has got a large disk
+  # Each pool starts with 1000 GiB free. The first uses 50 GiB an hour, the second 5, and the third 450 GiB once, in 15 minutes.
+  - name: SpmPoolFullInADay fires for a pool with 14 hours left, not for one with a week left or with one large new disk
     interval: 5m
     input_series:
       - { series: 'spm_free_bytes{job="spm",host="hosta"}', values: 1073741824000-4473924267x72 }
@@ -82,7 +85,7 @@ tests:
         eval_time: 6h
         exp_samples: [{ labels: '{alertname="SpmPoolFullInADay",host="hosta"}', value: 1 }]
 
-  - name: SpmPoolFull fires when an hour is left, not when the node warns of a percentage
+  - name: SpmPoolFull fires when an hour is left, not for the node's percentage warning
     interval: 15s
     input_series:
       - { series: 'spm_space_level{job="spm",host="hosta"}', values: 2x40 }
@@ -94,15 +97,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: spm, host: hosta }
             exp_annotations:
-              summary: The pool of 'spm' is full within an hour
-              description: Guests that need space pause when none is left. The SPM is hosta.
+              summary: Pool 'spm' will be full within an hour
+              description: When the pool is full, guests that need space are paused. The SPM is hosta.
               runbook: docs/operating.md#space
     promql_expr_test:
       - expr: count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmPoolFull",host="hosta"}', value: 1 }]
 
-  - name: SpmGuestsPaused fires for guests that stand, not for those that the node continues at once
+  - name: SpmGuestsPaused fires for guests that stay paused, not for those that the node resumes promptly
     interval: 15s
     input_series:
       - { series: 'spm_guests_on_storage_error{job="spm",host="hosta"}', values: 3x40 }
@@ -112,8 +115,8 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{alertname="SpmGuestsPaused",host="hosta"}', value: 1 }]
 
-  # Asked for every 5 s. On hostb until a takeover has ended after 160 s.
-  - name: SpmExtendsFail fires for a guest that gets no space, not for one that waits for a takeover
+  # Requests are retried every 5 s. On hostb they fail until a takeover completes after 160 s.
+  - name: SpmExtendsFail fires when extend requests keep failing, not while they wait for a takeover
     interval: 15s
     input_series:
       - { series: 'spm_guest_extends_total{job="spm",host="hosta",outcome="refused"}', values: 0x4 3+3x40 }
@@ -124,7 +127,7 @@ tests:
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmExtendsFail",host="hosta"}', value: 1 }]
 
-  - name: SpmNoWatchdog fires for a host that stays without one, not for one that starts
+  - name: SpmNoWatchdog fires for a host that keeps running without a watchdog, not for one that is starting
     interval: 15s
     input_series:
       - { series: 'spm_watchdog_unsafe{job="spm",host="hosta"}', values: 1x80 }
@@ -134,7 +137,7 @@ tests:
         eval_time: 16m
         exp_samples: [{ labels: '{alertname="SpmNoWatchdog",host="hosta"}', value: 1 }]
 
-  - name: SpmLateWrite fires for what was found now, not for what was counted long ago
+  - name: SpmLateWrite fires for a new late write, not for an old count
     interval: 1m
     input_series:
       - { series: 'spm_stale_writes_total{job="spm",host="hosta"}', values: 0x5 1x5 }
@@ -144,7 +147,7 @@ tests:
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmLateWrite",host="hosta"}', value: 1 }]
 
-  - name: SpmEventsLost fires for what was lost now, not for what was counted long ago
+  - name: SpmEventsLost fires for newly dropped events, not for an old count
     interval: 1m
     input_series:
       - { series: 'spm_events_dropped_total{job="spm",host="hosta"}', values: 7x5 9x5 }

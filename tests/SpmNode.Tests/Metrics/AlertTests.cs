@@ -45,7 +45,9 @@ public sealed partial class AlertTests
             var anchor = Runbook().Match(rule).Groups[1].Value;
             var section = sections.SingleOrDefault(section => Anchor(section.Split('\n')[0]) == anchor);
             Assert.True(section is not null, $"{Name(rule)}: docs/operating.md has no section #{anchor}.");
-            Assert.True(section.Contains("**Do", StringComparison.Ordinal) || section.Contains("look at", StringComparison.Ordinal), $"{Name(rule)}: #{anchor} does not say what to do.");
+            Assert.True(
+                section.Contains("**Action", StringComparison.Ordinal) || section.Contains("look at", StringComparison.Ordinal),
+                $"{Name(rule)}: #{anchor} does not say what to do.");
         });
     }
 
