@@ -13,8 +13,8 @@ static class HostWatchdog
         var problem = Problem(Device)
             ?? (WatchdogFile.IsActive(WatchdogFile.FirstWatchdog) ? $"{Device} is in use, for example by systemd or watchdog-mux" : null);
         return (Problem("wdmd") is null ? "wdmd" : problem is null ? Device : null) is { } usable
-        ? (usable, $"{usable}: resets this host if it hangs") : ("none",
-            $"none: {Problem(Device)}. If this host hangs, a late write may reach the LUN");
+            ? (usable, $"{usable}: resets this host if it hangs")
+            : ("none", $"none: {problem}. If this host hangs, a late write may reach the LUN");
     }
 
     /// <param name="setting">What a node is given; not <c>none</c>.</param>
