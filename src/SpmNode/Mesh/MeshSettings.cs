@@ -21,6 +21,7 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
     /// A connection through a network that was cut is given up after 20 s, not two minutes: its TCP would find the way back ever later.
     /// Two nodes could have one port if addresses were used again: .NET makes that SO_REUSEPORT, too. After a restart it works without.
     /// Ticks are 100 ms because an idle node's time goes into them.
+    /// The type of an adapter has no blank in it: Akka would keep the quotes around it.
     /// </remarks>
     public Config Configuration(Life life) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
@@ -43,7 +44,7 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
         akka.remote.transport-failure-detector.acceptable-heartbeat-pause = 20 s
         akka.remote.log-remote-lifecycle-events = off
         akka.remote.handshake-timeout = {{MeshAdmission.HandshakeSeconds}} s
-        akka.remote.adapters.admission = "{{typeof(MeshAdmission).FullName}}, {{assembly}}"
+        akka.remote.adapters.admission = "{{typeof(MeshAdmission).FullName}},{{assembly}}"
         akka.remote.dot-netty.tcp.applied-adapters = [admission]
         spm.connections-per-period = {{ConnectionsPerPeriod}}
         akka.remote.dot-netty.tcp.hostname = "{{Bind}}"
