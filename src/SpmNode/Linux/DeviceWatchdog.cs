@@ -148,7 +148,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
 
     /// <summary>A node opens the device at its start and lets go of it after each term: either would reset the machine with all its guests.</summary>
     string? WhyNeverOpened() => file.IsUnstoppable
-        ? $"{file.Path} cannot be stopped once it is opened (nowayout): this host would be reset after each start of the node and whenever "
+        ? $"{file.Path} cannot be stopped once opened (nowayout): this host would be reset after each start of the node and whenever "
             + "it leaves the SPM role. Load the device's driver with nowayout=0 (options DRIVER nowayout=0 in /etc/modprobe.d), "
             + "or choose another --watchdog"
         : null;

@@ -36,7 +36,7 @@ static class NodeWarnings
         foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
         {
             var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
-            Add(Care, $"{KnownHost.Call(host, name)} is running, but this host does not reach it over the network: "
+            Add(Care, $"{KnownHost.Call(host, name)} is running, but this host cannot reach it over the network: "
                 + "check the network between the two");
         }
         hungry.ToList().ForEach(guest => Add(Bad, guest));
@@ -45,7 +45,7 @@ static class NodeWarnings
         warnings.AddRange(node.Volumes.Warnings);
         foreach (var guest in node.Guests.OnStorageError)
         {
-            Add(Bad, $"guest '{guest.Name}' stands on a storage error{(guest.Why is { } why ? $": {why}" : "")}");
+            Add(Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}");
         }
         foreach (var (asked, watch) in node.Guests.Watches())
         {

@@ -65,7 +65,7 @@ export function verdict() {
   };
 
   const spm = pool.hosts.get(`${node.leaderId}`), lost = hosts.filter((host) => isLost(host) || (host === spm && host.silence));
-  for (const host of lost) words({ test: (text) => text.includes(`'${host.name}'`) && text.includes('does not reach it') });
+  for (const host of lost) words({ test: (text) => text.includes(`'${host.name}'`) && text.includes('cannot reach it') });
   if (!['leading', 'draining'].includes(node.role) && (!node.leaderId || node.silent || lost.includes(spm))) {
     words(/does not renew its lease/);
     const left = Math.ceil((node.bound - (node.silent ?? 0)) / 5) * 5;
@@ -77,7 +77,7 @@ export function verdict() {
   if (still.length) fact('bad', still.length === 1 ? `guest ${still[0].name} is paused` : `${many(still.length, 'guest')} are paused`);
   if (short.length) fact('bad', short.length === 1 ? `guest ${short[0].name} cannot get space`
     : `${many(short.length, 'guest')} cannot get space`);
-  for (const guest of guests) words({ test: (text) => text.startsWith(`guest '${guest.name}' stands on a storage error`) });
+  for (const guest of guests) words({ test: (text) => text.startsWith(`guest '${guest.name}' is paused on a storage error`) });
   if (space && space.level !== 'ample') {
     const why = words(/^the pool is full|^[^:]* are free/);
     if (space.level === 'full') fact('bad', 'the pool is full', why);
