@@ -146,12 +146,12 @@ static class ActivationVerbs
         {
             if (parsed.GetValue(domain) is { } place)
             {
-                VolumeVerbs.PrintOne(await LocalAccess.At(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop), parsed.GetValue(json));
+                VolumeOutput.PrintOne(await LocalAccess.At(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop), parsed.GetValue(json));
                 return 0;
             }
             await using var node = await NodeAt(parsed);
             await LoopDisk.DetachAsync(node, parsed.GetValue(reference)!);
-            VolumeVerbs.PrintOne(await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
+            VolumeOutput.PrintOne(await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
             return 0;
         }));
         return command;

@@ -103,8 +103,8 @@ static class BackupVerbs
             var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, parsed.GetValue(become)!, parsed.GetValue(alias), Request: new RequestIds(0, Guid.NewGuid()).Next());
             var source = new ImageSource(set[^1].File, DiskFormat.Raw, content, content.SizeBytes);
             var volume = await TerminalProgress.RunAsync("restoring", parsed.GetValue(json), progress => pool.ImportAsync(request, source, progress, stop));
-            VolumeVerbs.PrintOne(volume, parsed.GetValue(json));
-            VolumeVerbs.WarnOfNamesakes(volume);
+            VolumeOutput.PrintOne(volume, parsed.GetValue(json));
+            VolumeOutput.WarnOfNamesakes(volume);
             return 0;
         }));
         return command;

@@ -96,12 +96,12 @@ static class TemplateVerbs
         {
             var made = await pool.AskAsync(new AddTemplateRequest(
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(parsed.GetValue(uri)!), parsed.GetValue(format) ?? "", parsed.GetValue(alias), parsed.GetValue(devices)));
-            VolumeVerbs.PrintOne(made, parsed.GetValue(json));
+            VolumeOutput.PrintOne(made, parsed.GetValue(json));
             var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
             // Among templates the newest one has the name.
             if (Array.Exists(namesakes, other => other.Role != "template"))
             {
-                VolumeVerbs.WarnOfNamesakes(made);
+                VolumeOutput.WarnOfNamesakes(made);
             }
             if (parsed.GetValue(format) == "raw" && File.Exists(parsed.GetValue(uri)))
             {

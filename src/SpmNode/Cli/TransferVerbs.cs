@@ -50,8 +50,8 @@ static class TransferVerbs
             }
             await using var pool = Open(parsed);
             var volume = await TerminalProgress.RunAsync("importing", parsed.GetValue(json), progress => ImportAsync(pool, request, source, progress, stop));
-            VolumeVerbs.PrintOne(volume, parsed.GetValue(json));
-            VolumeVerbs.WarnOfNamesakes(volume);
+            VolumeOutput.PrintOne(volume, parsed.GetValue(json));
+            VolumeOutput.WarnOfNamesakes(volume);
             return 0;
         }));
         return command;

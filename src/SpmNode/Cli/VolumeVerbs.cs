@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.RegularExpressions;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
@@ -9,7 +8,7 @@ using OvirtSpm.Volumes.Sizes;
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary><c>spm volume …</c>: the same verbs against a node or straight on the LUN.</summary>
-static partial class VolumeVerbs
+static class VolumeVerbs
 {
     static readonly Option<string> lun = CommonOptions.Lun();
     static readonly Option<string> url = CommonOptions.Url();
@@ -37,9 +36,9 @@ static partial class VolumeVerbs
     {
         CreateVolume(),
         Verb("list", "List the volumes of a domain.", [], writes: false, async (pool, parsed) =>
-            Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))),
+            VolumeOutput.Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))),
         Verb("info", "Show the details of a volume.", [reference], writes: false, async (pool, parsed) =>
-            PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json))),
+            VolumeOutput.PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json))),
         Extend(),
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
         {
@@ -100,7 +99,7 @@ static partial class VolumeVerbs
             change = change with { Volume = parsed.GetValue(reference)! };
             var volume = await (change.IsMerge ? MergeVerbs.RunAsync(pool, parsed, change, parsed.GetValue(json), stop) : pool.AskAsync(change));
             Say(parsed, volume, say(volume));
-            WarnOfNamesakes(volume);
+            VolumeOutput.WarnOfNamesakes(volume);
         }, [generation, .. options]);
 
     static Command Resize() => Verb(
@@ -230,12 +229,12 @@ static partial class VolumeVerbs
             {
                 // One is there: it says that the others will be possible, too.
                 var more = await Task.WhenAll(Enumerable.Range(2, all - 1).Select(number => pool.AskAsync(Numbered(asked with { Volume = $"{Guid.NewGuid()}", Request = ids.Next() }, name: parsed.GetValue(alias) ?? parsed.GetValue(name), number), null, stop)));
-                Print([made, .. more], asJson);
+                VolumeOutput.Print([made, .. more], asJson);
                 return;
             }
             Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{made.Format}, {SizeText.Format(made.VirtualSizeBytes)}, {SizeText.Format(made.AllocatedBytes)} allocated"));
-            WarnOfNamesakes(made);
+            VolumeOutput.WarnOfNamesakes(made);
         }, count, size, format, alias, uuid, noZero, whole, parent, now, from, adopt, request);
     }
 
@@ -374,84 +373,4 @@ static partial class VolumeVerbs
             Console.Out.WriteLine(sentence);
         }
     }
-
-    static string[][] GrowthRows(GrowthReply growth) =>
-    [
-        ["watermark", $"{Exactly(growth.WatermarkBytes)} = max({growth.Factor} × {SizeText.Format((long)growth.BytesPerSecond)}/s × {growth.LatencySeconds * 1000:0.#} ms = {SizeText.Format(growth.AwaitedBytes)}, at least {SizeText.Format(growth.MinimumWatermarkBytes)})"],
-        ["chunk", $"{Exactly(growth.ChunkBytes)} = max({SizeText.Format((long)growth.BytesPerSecond)}/s × {growth.SpanSeconds:0.#} s = {SizeText.Format(growth.LastingBytes)}, at least {SizeText.Format(growth.MinimumChunkBytes)}, the watermark), at most {SizeText.Format(growth.MaximumChunkBytes)}, whole extents"],
-        ["", growth.Source],
-    ];
-
-    static string Exactly(long bytes) => $"{SizeText.Format(bytes)} ({bytes} bytes)";
-
-    static void Print(IReadOnlyList<VolumeReply> volumes, bool asJson)
-    {
-        if (asJson)
-        {
-            Output.WriteJson(volumes);
-            return;
-        }
-        var id = VolumeIds.Shorten(volumes.Select(volume => volume.Volume), VolumeIds.AmongAll);
-        // Aliases last: they may be long, and then only their own rows are.
-        Output.WriteTable(
-            ["VOLUME", "ROLE", "PARENT", "FORMAT", "VIRTUAL", "ALLOCATED", "STATE", "ACTIVE ON", "ALIAS"],
-            volumes.Select(v => new[]
-            {
-                id(v.Volume), v.Role, v.Parent is { } parent ? id(parent) : "", v.Format, SizeText.Format(v.VirtualSizeBytes), SizeText.Format(v.AllocatedBytes), v.State,
-                string.Join(", ", v.ActiveOn.Select(host => HostId().Replace(host, ""))), v.Alias ?? "",
-            }));
-        foreach (var volume in volumes.Where(v => v.Problems.Count > 0))
-        {
-            foreach (var problem in volume.Problems)
-            {
-                Console.Error.WriteLine($"spm: {volume.Volume}: {problem}");
-            }
-        }
-    }
-
-    /// <summary>oVirt may make them, and scripts do; but whoever types the name next is refused.</summary>
-    internal static void WarnOfNamesakes(VolumeReply volume)
-    {
-        if (volume.Namesakes is { Count: > 0 } others)
-        {
-            Console.Error.WriteLine(
-                $"spm: warning: {(others.Count == 1 ? "another volume is" : $"{others.Count} other volumes are")} also named "
-                + $"'{volume.Alias}': {string.Join(", ", others.Take(10))}{(others.Count > 10 ? " …" : "")}. Refer to each by its UUID, or "
-                + "rename one with 'spm volume rename'.");
-        }
-    }
-
-    internal static void PrintOne(VolumeReply volume, bool asJson)
-    {
-        if (asJson)
-        {
-            Output.WriteJson(volume);
-            return;
-        }
-        Output.WriteTable(["", ""],
-        [
-            ["volume", volume.Volume],
-            ["image", volume.Image],
-            ["role", volume.Parent is null ? volume.Role : $"{volume.Role}, on {volume.Parent}"],
-            ["alias", volume.Alias ?? "–"],
-            ["format", $"{volume.Format}, {volume.Allocation}"],
-            ["virtual size", SizeText.Format(volume.VirtualSizeBytes)],
-            ["allocated", $"{SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"
-                + (volume.OwnBytes is { } own ? $", {SizeText.Format(own)} of it exclusive" : "")],
-            .. volume.From is { } origin ? (string[][])[["from", $"{origin.Uri}, {origin.Format}"]] : [],
-            .. volume.Linked == true ? (string[][])[["linked",
-                "reads unallocated data from its template; 'spm volume collapse' removes this dependency"]] : [],
-            ["slot", volume.Slot?.ToString() ?? "–"],
-            ["state", volume.State],
-            .. volume.Legality is { } legality ? (string[][])[["legality", $"{legality}, generation {volume.Generation}"]] : [],
-            .. volume.Description is { Length: > 0 } text ? (string[][])[["description", text]] : [],
-            ["active on", volume.ActiveOn.Count == 0 ? "no host" : string.Join(", ", volume.ActiveOn)],
-            .. volume.Growth is { } growth ? GrowthRows(growth) : [],
-            .. volume.Problems.Select(problem => new[] { "problem", problem }),
-        ]);
-    }
-
-    /// <summary>Hosts have names; 'spm volume info' shows their ids, too.</summary>
-    [GeneratedRegex(@" \(host id \d+\)")]
-    private static partial Regex HostId();
 }

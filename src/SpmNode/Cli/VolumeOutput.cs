@@ -1,0 +1,95 @@
+using System.Text.RegularExpressions;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Volumes.Sizes;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Prints volumes as tables or as JSON.</summary>
+static partial class VolumeOutput
+{
+    static string[][] GrowthRows(GrowthReply growth) =>
+    [
+        ["watermark", $"{Exactly(growth.WatermarkBytes)} = max({growth.Factor} × {SizeText.Format((long)growth.BytesPerSecond)}/s × "
+            + $"{growth.LatencySeconds * 1000:0.#} ms = {SizeText.Format(growth.AwaitedBytes)}, "
+            + $"at least {SizeText.Format(growth.MinimumWatermarkBytes)})"],
+        ["chunk", $"{Exactly(growth.ChunkBytes)} = max({SizeText.Format((long)growth.BytesPerSecond)}/s × {growth.SpanSeconds:0.#} s = "
+            + $"{SizeText.Format(growth.LastingBytes)}, at least {SizeText.Format(growth.MinimumChunkBytes)}, the watermark), "
+            + $"at most {SizeText.Format(growth.MaximumChunkBytes)}, whole extents"],
+        ["", growth.Source],
+    ];
+
+    static string Exactly(long bytes) => $"{SizeText.Format(bytes)} ({bytes} bytes)";
+
+    public static void Print(IReadOnlyList<VolumeReply> volumes, bool asJson)
+    {
+        if (asJson)
+        {
+            Output.WriteJson(volumes);
+            return;
+        }
+        var id = VolumeIds.Shorten(volumes.Select(volume => volume.Volume), VolumeIds.AmongAll);
+        // Aliases last: they may be long, and then only their own rows are.
+        Output.WriteTable(
+            ["VOLUME", "ROLE", "PARENT", "FORMAT", "VIRTUAL", "ALLOCATED", "STATE", "ACTIVE ON", "ALIAS"],
+            volumes.Select(v => new[]
+            {
+                id(v.Volume), v.Role, v.Parent is { } parent ? id(parent) : "", v.Format,
+                SizeText.Format(v.VirtualSizeBytes), SizeText.Format(v.AllocatedBytes), v.State,
+                string.Join(", ", v.ActiveOn.Select(host => HostId().Replace(host, ""))), v.Alias ?? "",
+            }));
+        foreach (var volume in volumes.Where(v => v.Problems.Count > 0))
+        {
+            foreach (var problem in volume.Problems)
+            {
+                Console.Error.WriteLine($"spm: {volume.Volume}: {problem}");
+            }
+        }
+    }
+
+    /// <summary>Aliases need not be unique, but a command that names an ambiguous one is refused.</summary>
+    public static void WarnOfNamesakes(VolumeReply volume)
+    {
+        if (volume.Namesakes is { Count: > 0 } others)
+        {
+            Console.Error.WriteLine(
+                $"spm: warning: {(others.Count == 1 ? "another volume is" : $"{others.Count} other volumes are")} also named "
+                + $"'{volume.Alias}': {string.Join(", ", others.Take(10))}{(others.Count > 10 ? " …" : "")}. Refer to each by its UUID, or "
+                + "rename one with 'spm volume rename'.");
+        }
+    }
+
+    public static void PrintOne(VolumeReply volume, bool asJson)
+    {
+        if (asJson)
+        {
+            Output.WriteJson(volume);
+            return;
+        }
+        Output.WriteTable(["", ""],
+        [
+            ["volume", volume.Volume],
+            ["image", volume.Image],
+            ["role", volume.Parent is null ? volume.Role : $"{volume.Role}, on {volume.Parent}"],
+            ["alias", volume.Alias ?? "–"],
+            ["format", $"{volume.Format}, {volume.Allocation}"],
+            ["virtual size", SizeText.Format(volume.VirtualSizeBytes)],
+            ["allocated", $"{SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"
+                + (volume.OwnBytes is { } own ? $", {SizeText.Format(own)} of it exclusive" : "")],
+            .. volume.From is { } origin ? (string[][])[["from", $"{origin.Uri}, {origin.Format}"]] : [],
+            .. volume.Linked == true ? (string[][])[["linked",
+                "reads unallocated data from its template; 'spm volume collapse' removes this dependency"]] : [],
+            ["slot", volume.Slot?.ToString() ?? "–"],
+            ["state", volume.State],
+            .. volume.Legality is { } legality ? (string[][])[["legality", $"{legality}, generation {volume.Generation}"]] : [],
+            .. volume.Description is { Length: > 0 } text ? (string[][])[["description", text]] : [],
+            ["active on", volume.ActiveOn.Count == 0 ? "no host" : string.Join(", ", volume.ActiveOn)],
+            .. volume.Growth is { } growth ? GrowthRows(growth) : [],
+            .. volume.Problems.Select(problem => new[] { "problem", problem }),
+        ]);
+    }
+
+    /// <summary>Hosts have names; 'spm volume info' shows their ids, too.</summary>
+    [GeneratedRegex(@" \(host id \d+\)")]
+    private static partial Regex HostId();
+}
