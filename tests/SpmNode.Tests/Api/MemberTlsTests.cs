@@ -90,6 +90,12 @@ public sealed class MemberTlsTests : IAsyncDisposable
         await asking.ExtendAsync(url, new(1, 1, 1, 1) { Volume = "v" }, default);
         hostb.Known.Remove(NodeKey.HashOf(hosta.Certificate));
         Assert.Equal(RefusalCode.Denied, (await Assert.ThrowsAsync<Refusal>(() => asking.ExtendAsync(url, new(1, 1, 1, 1) { Volume = "v" }, default))).Code);
+
+        // The same refusal while the host knows that it is rejoining: its callers wait.
+        hosta.IsAnnounced = false;
+        var rejoining = await Assert.ThrowsAsync<Refusal>(() => asking.ExtendAsync(url, new(1, 1, 1, 1) { Volume = "v" }, default));
+        Assert.Equal(RefusalCode.Unavailable, rejoining.Code);
+        Assert.Contains("is joining the pool", rejoining.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -21,7 +21,7 @@ sealed class ScriptedMembers(NodeKey own) : IMembers
 
     public Task AnnouncedAsync() => Announcing();
 
-    public bool IsAnnounced => true;
+    public bool IsAnnounced { get; set; } = true;
 
     public bool IsAt(string host, int port, X509Certificate2 shown) => NodeKey.HashOf(shown) == NodeKey.HashOf(Addresses[port].Certificate);
 

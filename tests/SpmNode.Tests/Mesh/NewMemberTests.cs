@@ -1,6 +1,5 @@
 using OvirtSpm.BlockDomain;
 using OvirtSpm.CommonPool.Hosts;
-using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
@@ -78,16 +77,6 @@ public sealed class NewMemberTests : IAsyncLifetime
 
         await extending;
         Assert.True(joiner.Keys.AnnouncedAsync().IsCompleted);
-    }
-
-    [Fact]
-    public async Task While_it_cannot_publish_its_key_its_request_is_unavailable_and_not_denied()
-    {
-        var refusal = await Assert.ThrowsAsync<Refusal>(() => clock.DriveAsync(ExtendAsync()));
-
-        Assert.Equal(RefusalCode.Unavailable, refusal.Code);
-        Assert.Contains("is joining the pool", refusal.Message, StringComparison.Ordinal);
-        Assert.Empty(node.Extends);
     }
 
     [Fact]

@@ -64,7 +64,7 @@ public sealed class TokenTests
         // On the own machine a node knows its users without one, too.
         await using (var here = TokenClient.Of(strangers.Url, token, null, null, isStrange: false, "x"))
         {
-            Assert.Contains("a program on another machine may not ask", (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
+            Assert.Contains("a program on another machine may not access", (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         }
         Assert.Equal(RefusalCode.Invalid, Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isStrange: false, "x")).Code);
     }
@@ -127,7 +127,7 @@ public sealed class TokenTests
         Assert.Equal(
             ("'Ann\u202e'", "operator", "https", "127.0.0.1", "volume delete 'my\ndisk'", "3.0f8fad5bd9cb469fa16570867728950e.17", 200),
             (Text(0, "who"), Text(0, "role"), Text(0, "over"), Text(0, "from"), Text(0, "what"), Text(0, "request"), lines[0].GetProperty("status").GetInt32()));
-        Assert.Contains("this needs admin", Text(1, "why"), StringComparison.Ordinal);
+        Assert.Contains("requires admin", Text(1, "why"), StringComparison.Ordinal);
         Assert.All(people.Audited, line => Assert.True(line.All(c => c is >= ' ' and <= '~') && !line.Contains(token.Split('.')[3], StringComparison.Ordinal)));
         Assert.Equal([EventKind.Operator, EventKind.Refused], people.Node.Noted.Events.Select(one => one.Kind));
 
