@@ -68,7 +68,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 
     /// <summary>For whoever writes none of them.</summary>
     /// <param name="last">An earlier table of the same pool.</param>
-    public static async Task<ActivationTable> ReadAllAsync(ILeaseGround domain, ActivationTable? last = null)
+    public static async Task<ActivationTable> ReadAllAsync(IControlArea domain, ActivationTable? last = null)
     {
         // A quarter of a mebibyte for every activation and removal: lent, and parsed only where it changed.
         var buffer = ArrayPool<byte>.Shared.Rent(domain.Layout.ActivationMapBytes);
@@ -82,7 +82,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 
     public Task<HostActivations> ReadOwnAsync() => ReadAsync(domain, hostId);
 
-    public static async Task<HostActivations> ReadAsync(ILeaseGround domain, int hostId)
+    public static async Task<HostActivations> ReadAsync(IControlArea domain, int hostId)
     {
         var place = HostActivations.Place(domain.Layout, hostId);
         var bytes = new byte[place.SizeBytes];

@@ -13,7 +13,7 @@ namespace OvirtSpm.BlockDomain;
 
 /// <summary>A domain that we may lead and serve: version 5, with the volume <c>spm</c> in it.</summary>
 /// <remarks>R23: special volumes never move while anybody uses them; <see cref="StorageDomain.MovedSince"/> notices when they did.</remarks>
-sealed class PoolDomain : StorageDomain, ILeaseGround, IExtentSpace
+sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
 {
     volatile VolumeGroupRead? lastRead;
     VolumeGroupRead? lastLook;

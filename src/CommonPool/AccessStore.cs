@@ -10,7 +10,7 @@ namespace OvirtSpm.CommonPool;
 /// Both copies are written, the older one first. So a write of a former SPM that lands late spoils one of them at most; and its sequence number,
 /// which begins with the epoch, is lower than any of the SPM that followed.
 /// </remarks>
-sealed class AccessStore(ILeaseGround ground)
+sealed class AccessStore(IControlArea ground)
 {
     const int EpochShift = 24;
 

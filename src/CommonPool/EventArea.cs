@@ -5,7 +5,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.CommonPool;
 
 /// <summary>The region of the pool's history on its LUN.</summary>
-sealed class EventArea(ILeaseGround ground)
+sealed class EventArea(IControlArea ground)
 {
     ILeaseArea? area;
 

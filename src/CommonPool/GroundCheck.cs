@@ -47,7 +47,7 @@ static class GroundCheck
         }
     }
 
-    public static async Task RecordsAsync(ILeaseGround ground, List<Finding> findings)
+    public static async Task RecordsAsync(IControlArea ground, List<Finding> findings)
     {
         foreach (var pair in await new HostRecordStore(ground).ReadAllAsync())
         {

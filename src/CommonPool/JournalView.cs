@@ -9,7 +9,7 @@ static class JournalView
 {
     const int ShownAnswers = 16;
 
-    public static async Task<JournalReply> ReadAsync(ILeaseGround ground, VolumeGroup? text)
+    public static async Task<JournalReply> ReadAsync(IControlArea ground, VolumeGroup? text)
     {
         var reading = await ground.Journal.ReadAsync(text);
         var (log, state) = (reading.Log, reading.State());

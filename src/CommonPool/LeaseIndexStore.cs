@@ -6,7 +6,7 @@ namespace OvirtSpm.CommonPool;
 /// <summary>The index of named leases on the LUN. Any host reads it; only the SPM writes it.</summary>
 static class LeaseIndexStore
 {
-    public static async Task<XleasesIndex> ReadAsync(ILeaseGround ground)
+    public static async Task<XleasesIndex> ReadAsync(IControlArea ground)
     {
         var bytes = new byte[XleasesLayout.IndexBytes];
         await ground.ExternalLeases.ReadAsync(XleasesLayout.IndexOffsetBytes, bytes);

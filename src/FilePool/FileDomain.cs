@@ -16,7 +16,7 @@ namespace OvirtSpm.FilePool;
 /// a host for its lease time takes the locks away and refuses what that host sends later. Some servers wait with it until another host wants such a
 /// lock: so an SPM has one that its successor has to get before it reads anything. So there is no late write, and no watchdog is needed.
 /// </remarks>
-sealed class FileDomain : ILeaseGround
+sealed class FileDomain : IControlArea
 {
     /// <summary>Behind the end of every file: there each host locks a byte that stands for it.</summary>
     const long Presence = 1L << 40;

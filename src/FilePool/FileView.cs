@@ -34,7 +34,7 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
         volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : volume.AllocatedBytes, activeOn);
 
     /// <param name="ground">Null for a domain of oVirt, whose hosts write no entries.</param>
-    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, ILeaseGround? ground)
+    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? ground)
     {
         var users = (await new VolumeUses(share).AllAsync()).ToLookup(user => user.Volume);
         if (users.Count == 0 || ground is null)

@@ -54,7 +54,7 @@ static class ShareCheck
                 $"superblock, byte 0: {Explanation.Of(error)}; the copy at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
         }
         await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
-        await GroundCheck.SpmLeaseAsync(domain.Leases, ((ILeaseGround)domain).SpmLeaseOffset, domain.Geometry, findings);
+        await GroundCheck.SpmLeaseAsync(domain.Leases, ((IControlArea)domain).SpmLeaseOffset, domain.Geometry, findings);
         await GroundCheck.RecordsAsync(domain, findings);
     }
 

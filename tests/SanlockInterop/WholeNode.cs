@@ -54,7 +54,7 @@ internal sealed class WholeNode : IAsyncDisposable
         made.lockspace = domain.Lockspace;
         made.ids = $"{At("ids")}";
         made.leases = At("leases");
-        made.SpmResource = $"{domain.Lockspace}:{ILeaseGround.SpmResource}:{made.Lun}:{made.leases + domain.SpmLeaseOffset}";
+        made.SpmResource = $"{domain.Lockspace}:{IControlArea.SpmResource}:{made.Lun}:{made.leases + domain.SpmLeaseOffset}";
         return made;
 
         long At(string special) => domain.Group.PhysicalVolumes[0].ExtentStartBytes
@@ -86,7 +86,7 @@ internal sealed class WholeNode : IAsyncDisposable
         var domain = await PoolDomain.OpenAsync(lun);
         var keeper = new LeaseKeeper(domain.Ids, domain.Geometry, domain.Lockspace, 200, "observer", domain.Timing, BootTimeProvider.Instance, SystemChoice.Instance, (_, _) => null);
         return await new ResourceLease(
-            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, ILeaseGround.SpmResource, keeper, BootTimeProvider.Instance, SystemChoice.Instance).PeekAsync();
+            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper, BootTimeProvider.Instance, SystemChoice.Instance).PeekAsync();
     }
 
     public async Task KillAsync()

@@ -5,7 +5,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.CommonPool.Grants;
 
 /// <summary>Gives and takes back what people on other machines may do: the SPM's work, one change at a time.</summary>
-sealed class GrantChanges(ILeaseGround ground, PoolFence fence, TimeProvider wallClock)
+sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wallClock)
 {
     readonly AccessStore store = new(ground);
     readonly SemaphoreSlim one = new(1);

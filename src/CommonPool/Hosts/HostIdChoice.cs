@@ -15,7 +15,7 @@ static class HostIdChoice
     /// One that no host had. This process has locked its sector, as R7 wants it: two nodes that start on one machine do not choose the same.
     /// </returns>
     /// <exception cref="Refusal">There is none left.</exception>
-    public static async Task<int> FindAsync(ILeaseGround ground, string name, IReadOnlySet<int> taken)
+    public static async Task<int> FindAsync(IControlArea ground, string name, IReadOnlySet<int> taken)
     {
         var size = ground.SectorSize;
         var sectors = new byte[Last * size];

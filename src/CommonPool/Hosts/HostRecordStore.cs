@@ -5,7 +5,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.CommonPool.Hosts;
 
 /// <summary>The host records on the LUN: each host writes its own, everybody reads all.</summary>
-sealed class HostRecordStore(ILeaseGround ground)
+sealed class HostRecordStore(IControlArea ground)
 {
     readonly Lock gate = new();
 

@@ -18,7 +18,7 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
         List<HostHolder> unconfirmed = [];
         foreach (var holder in held)
         {
-            if (ground is not ILeaseGround pool || !await new MemberRecordStore(pool).IsConfirmedDeadAsync(holder))
+            if (ground is not IControlArea pool || !await new MemberRecordStore(pool).IsConfirmedDeadAsync(holder))
             {
                 unconfirmed.Add(holder);
             }

@@ -37,7 +37,7 @@ sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
             return unknown;
         }
         // R19: where nobody keeps records, every host counts with 60 s of watchdog time at least.
-        var records = ground is ILeaseGround pool ? await new HostRecordStore(pool).ReadAllAsync() : null;
+        var records = ground is IControlArea pool ? await new HostRecordStore(pool).ReadAllAsync() : null;
         TimeSpan? Watchdog(HostHolder holder) => records?[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable { Record: var record }
             ? TimeSpan.FromSeconds(record.WatchdogTimeoutSeconds) : null;
         var watching = held.ToDictionary(holder => holder.HostId);

@@ -5,7 +5,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.CommonPool.Hosts;
 
 /// <summary>The member records on the LUN: each host writes its own while it holds its host id, everybody reads them.</summary>
-sealed class MemberRecordStore(ILeaseGround ground)
+sealed class MemberRecordStore(IControlArea ground)
 {
     ILeaseArea? area;
 

@@ -10,7 +10,7 @@ namespace OvirtSpm.CommonPool.Hosts;
 
 /// <summary>One host id of the pool: taken, renewed, described on the LUN, given back.</summary>
 sealed class Membership(
-    ILeaseGround ground, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null, DeadlineEnforcer? guard = null)
+    IControlArea ground, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null, DeadlineEnforcer? guard = null)
 {
     readonly HostRecordStore records = new(ground);
     readonly MemberRecordStore members = new(ground);
@@ -23,7 +23,7 @@ sealed class Membership(
 
     public HostIdentity Identity => identity;
 
-    public ILeaseGround Ground => ground;
+    public IControlArea Ground => ground;
 
     /// <summary>What ends a term as SPM that does not end by itself.</summary>
     public DeadlineEnforcer Guard { get; } = guard ?? new DeadlineEnforcer(timing.Expiry, observer);
@@ -71,7 +71,7 @@ sealed class Membership(
             IsFormerLife = generation => RecordOf(identity.HostId, generation) is { } life && (life.MachineId, life.BootId) == (identity.MachineId, identity.BootId),
         };
         isLeaving = false;
-        SpmLease ??= LeaseAt(ground.Leases, ground.SpmLeaseOffset, ILeaseGround.SpmResource);
+        SpmLease ??= LeaseAt(ground.Leases, ground.SpmLeaseOffset, IControlArea.SpmResource);
         await AwaitFormerWritesAsync(stop);
         switch (await Keeper.JoinAsync(stop))
         {
@@ -237,7 +237,7 @@ sealed class Membership(
     /// <remarks>A new generation would tell everybody that what the old one held is free, while they still work under it.</remarks>
     public bool HasHeirs() => !ground.HasNoHeirs(identity.HostId);
 
-    /// <inheritdoc cref="ILeaseGround.HeirsOf"/>
+    /// <inheritdoc cref="IControlArea.HeirsOf"/>
     public ByteRange HeirsRange => ground.HeirsOf(identity.HostId);
 
     /// <summary>Somebody else's name stands in our sector, and was not given back.</summary>

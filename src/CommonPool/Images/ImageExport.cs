@@ -23,7 +23,7 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
     public Task<MeasureReply> MeasureAsync(string reference, CancellationToken stop) => OnChainAsync(reference, async chain =>
     {
         var needed = await imager.Content.MeasureAsync([.. chain.Select(work.Layer)], VolumeFormat.Cow, stop);
-        return Needs.Of(chain[0].Slot!.CapacityBytes, needed, policy, work.ExtentBytes);
+        return SizeRequirement.Of(chain[0].Slot!.CapacityBytes, needed, policy, work.ExtentBytes);
     });
 
     /// <summary>Until whoever reads says that it was all, or nothing was read for a long time.</summary>

@@ -15,7 +15,7 @@ namespace OvirtSpm.CommonPool.Live;
 /// arrival      stays                                               deleted
 /// revert       the newer volumes are deleted                       deleted
 /// </code></remarks>
-sealed class LiveConclusion(ImageWork work, IVolumeImager imager, VerdictStore verdicts)
+sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore verdicts)
 {
     public async Task EndAsync(ulong operation, LiveEnding how)
     {

@@ -7,13 +7,13 @@ namespace OvirtSpm.CommonPool.UserLeases;
 /// <summary>The host ids and the SPM lease as they are on disk. Reads only.</summary>
 static class HeldLeases
 {
-    public static async Task<HeldLeasesReply> ReadAsync(ILeaseGround ground)
+    public static async Task<HeldLeasesReply> ReadAsync(IControlArea ground)
     {
         var hosts = await LeaseDump.HostsAsync(ground.Ids, ground.Geometry);
         var spm = await LeaseDump.ResourceAsync(ground.Leases, ground.SpmLeaseOffset, ground.Geometry);
         return new HeldLeasesReply(
             ground.Lockspace, [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
-            ILeaseGround.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion, spm.Leader?.Timestamp);
+            IControlArea.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion, spm.Leader?.Timestamp);
     }
 
     static HostLeaseReply Describe(LeaseDump.HostSector host) => new(

@@ -11,7 +11,7 @@ namespace OvirtSpm.CommonPool.UserLeases;
 /// As oVirt does it: the record says "updating", the lease is written, the record says done. A crash in between leaves a lease that nobody
 /// finds; the rebuild believes the leases, not the records.
 /// </remarks>
-sealed class LeaseCreation(ILeaseGround ground, PoolFence fence, TimeProvider wallClock)
+sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wallClock)
 {
     readonly FencedArea area = new(ground.ExternalLeases, fence);
 

@@ -7,7 +7,7 @@ using OvirtSpm.Volumes.Xleases;
 namespace OvirtSpm.CommonPool.UserLeases;
 
 /// <summary>The leases that users named, found by oVirt's index in the volume <c>xleases</c>. Reads only.</summary>
-sealed class LeaseDirectory(ILeaseGround ground)
+sealed class LeaseDirectory(IControlArea ground)
 {
     /// <summary>Where a lease lies in the volume <c>xleases</c>.</summary>
     /// <exception cref="Refusal">No such lease, or an index that cannot be believed.</exception>

@@ -15,7 +15,7 @@ enum LeaseFact
 /// <summary>What lies where a lease may be.</summary>
 static class LeaseLook
 {
-    public static async Task<(LeaseFact Fact, string Name)> AtAsync(ILeaseGround ground, ILeaseArea area, long offsetBytes)
+    public static async Task<(LeaseFact Fact, string Name)> AtAsync(IControlArea ground, ILeaseArea area, long offsetBytes)
     {
         var sector = new byte[ground.SectorSize];
         await area.ReadAsync(offsetBytes, sector);

@@ -10,7 +10,7 @@ namespace OvirtSpm.SpmNode.Api;
 /// <summary>Lets a request through when whoever sent it has the role of its route.</summary>
 /// <param name="members">The hosts of the pool; null where they show no keys.</param>
 /// <param name="people">On other machines; null where no tokens are known.</param>
-sealed class Access(ICallers callers, IMembers? members = null, IPeople? people = null)
+sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? people = null)
 {
     /// <summary>For whom a host of the pool asks: believed from these only.</summary>
     public const string CallerHeader = "Spm-Caller";

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Api;
 /// <summary>The authority's key among hosts, and a new one; who has access is asked as everything else of the pool (<see cref="PoolRoutes"/>).</summary>
 static class AccessRoutes
 {
-    public static void Map(WebApplication app, INodeService node, IPeople? people)
+    public static void Map(WebApplication app, INodeService node, IRemoteAuth? people)
     {
         app.MapGet("/v1/authority/key", (HttpContext http) =>
             // Root reads the file; everybody else would only carry it away.

@@ -12,7 +12,7 @@ namespace OvirtSpm.SpmNode.Api;
 /// <param name="people">On other machines; null where they are not answered.</param>
 /// <param name="others">For the page; without it this node shows only what it knows itself.</param>
 /// <param name="local">This host's own socket, bound and listening; stays the caller's.</param>
-sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null, IForwarder? forwarder = null, IPeople? people = null, Action<string>? audit = null, IOtherHosts? others = null)
+sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null, IForwarder? forwarder = null, IRemoteAuth? people = null, Action<string>? audit = null, IOtherHosts? others = null)
 {
     public ICallers Callers { get; } = callers ?? new Everybody();
 
@@ -24,7 +24,7 @@ sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? nam
 
     public IForwarder? Forwarder => forwarder;
 
-    public IPeople? People => people;
+    public IRemoteAuth? People => people;
 
     public Action<string>? Audit => audit;
 

@@ -42,7 +42,7 @@ static class ApiServer
                     connections.Use(access.Remember);
                     if (door == listener && doors.Members is { } members)
                     {
-                        MemberDoor.Open(connections, members, doors.People);
+                        TlsListener.Open(connections, members, doors.People);
                     }
                 });
             }

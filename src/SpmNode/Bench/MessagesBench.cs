@@ -33,10 +33,10 @@ static class MessagesBench
         await app.StartAsync(stop);
 
         var (asking, answering) = (new TwoHosts(1, key.Hash), new TwoHosts(2, key.Hash));
-        await using var asker = MeshSystem.Start(new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new Life(1, 1), key, asking, node, NullLogger.Instance);
-        await using var answerer = MeshSystem.Start(new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new Life(2, 1), key, answering, node, NullLogger.Instance);
-        asking.Other = new Peer(new Life(2, 1), "127.0.0.1", answerer.Port);
-        answering.Other = new Peer(new Life(1, 1), "127.0.0.1", asker.Port);
+        await using var asker = MeshSystem.Start(new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(1, 1), key, asking, node, NullLogger.Instance);
+        await using var answerer = MeshSystem.Start(new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(2, 1), key, answering, node, NullLogger.Instance);
+        asking.Other = new Peer(new HostGeneration(2, 1), "127.0.0.1", answerer.Port);
+        answering.Other = new Peer(new HostGeneration(1, 1), "127.0.0.1", asker.Port);
         asker.Found();
         answerer.Join(answering.Other);
         while (!asker.Reaches(asking.Other))
@@ -121,17 +121,17 @@ static class MessagesBench
     {
         public Peer? Other { get; set; }
 
-        public Life? Self => new Life(self, 1);
+        public HostGeneration? Self => new HostGeneration(self, 1);
 
-        public Life? Spm => null;
+        public HostGeneration? Spm => null;
 
         public IReadOnlyList<Peer> Others => Other is { } other ? [other] : [];
 
-        public Peer? Find(Life life) => life == Other?.Life ? Other : null;
+        public Peer? Find(HostGeneration life) => life == Other?.HostGeneration ? Other : null;
 
         public Peer? At(string url) => Other;
 
-        public bool IsOver(Life life) => false;
+        public bool IsOver(HostGeneration life) => false;
 
         public bool Knows(string shown) => shown == key;
     }

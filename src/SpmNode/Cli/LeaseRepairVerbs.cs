@@ -76,8 +76,8 @@ static class LeaseRepairVerbs
         return command;
     }
 
-    static async Task<LeaseRepair> RepairOfAsync(ILeaseGround domain, string? name) => name is null
-        ? new LeaseRepair(domain, domain.Leases, domain.SpmLeaseOffset, ILeaseGround.SpmResource, ThisHost.BootClock)
+    static async Task<LeaseRepair> RepairOfAsync(IControlArea domain, string? name) => name is null
+        ? new LeaseRepair(domain, domain.Leases, domain.SpmLeaseOffset, IControlArea.SpmResource, ThisHost.BootClock)
         : new LeaseRepair(domain, domain.ExternalLeases, await new LeaseDirectory(domain).FindAsync(name), name, ThisHost.BootClock);
 
     static async Task PrintAsync(LeaseRepair repair, IReadOnlyList<LeaseRepair.Fault> faults, bool written, bool asJson)

@@ -51,7 +51,7 @@ static class MemberConnection
             await tls.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
-                    TargetHost = MemberDoor.ServerName,
+                    TargetHost = TlsListener.ServerName,
                     ClientCertificateContext = SslStreamCertificateContext.Create(members.Certificate, null, offline: true),
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                     RemoteCertificateValidationCallback = (_, shown, _, _) => IsMeant(members, host, shown as X509Certificate2),

@@ -54,7 +54,7 @@ sealed class TokenConnection : DelegatingHandler
                 one.Release();
             }
         }
-        request.Headers.Host = MemberDoor.PoolName;
+        request.Headers.Host = TlsListener.PoolName;
         request.Headers.Authorization = mine is null ? null : new AuthenticationHeaderValue("Bearer", mine.Reveal());
         return await base.SendAsync(request, cancellationToken);
     }
@@ -64,7 +64,7 @@ sealed class TokenConnection : DelegatingHandler
     {
         var node = address.GetLeftPart(UriPartial.Authority);
         // By this name HttpClient asks for the certificate, too.
-        using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { Host = MemberDoor.PoolName } };
+        using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { Host = TlsListener.PoolName } };
         using var response = await base.SendAsync(request, stop);
         if (!response.IsSuccessStatusCode || await ReadAsync(response) is not { } named)
         {

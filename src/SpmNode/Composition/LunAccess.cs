@@ -163,7 +163,7 @@ static class LunAccess
         });
 
     /// <summary>What a file needs as a volume of a domain with oVirt's extents.</summary>
-    public static async Task<MeasureReply> MeasureAsync(ImageSource source, CancellationToken stop) => Needs.Of(
+    public static async Task<MeasureReply> MeasureAsync(ImageSource source, CancellationToken stop) => SizeRequirement.Of(
         source.VirtualSizeBytes, await QemuTransfer.MeasureAsync(new UnixVolumeServer(), Scratch.Value, source, VolumeFormat.Cow, stop),
         GrowthPolicy.Default, Volumes.Domain.DomainLimits.ExtentBytes);
 
@@ -227,7 +227,7 @@ static class LunAccess
         await OfflineResize.RunAsync(() => OpenLun(path, readOnly: false, sectorSize, devices: devices), OfflinePorts(), stop);
 
     /// <summary>The leases and records of a pool, on whatever it lies.</summary>
-    public static async Task<ILeaseGround> OpenGroundAsync(string path, bool readOnly, int? sectorSize)
+    public static async Task<IControlArea> OpenGroundAsync(string path, bool readOnly, int? sectorSize)
     {
         IDisposable storage;
         if (DomainPlace.Of(path) is DomainPlace.Directory there)
@@ -240,7 +240,7 @@ static class LunAccess
         storage = lun;
         return await OrCloseAsync(async () => await PoolDomain.OpenAsync(lun));
 
-        async Task<ILeaseGround> OrCloseAsync(Func<Task<ILeaseGround>> open)
+        async Task<IControlArea> OrCloseAsync(Func<Task<IControlArea>> open)
         {
             try
             {
@@ -255,7 +255,7 @@ static class LunAccess
     }
 
     /// <summary>Acts as a host of the pool that holds a host id for verbs, and nothing else.</summary>
-    public static async Task<T> AsOfflineHostAsync<T>(string path, int? sectorSize, Func<ILeaseGround, Membership, Task<T>> act, CancellationToken stop)
+    public static async Task<T> AsOfflineHostAsync<T>(string path, int? sectorSize, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
     {
         using var ground = await OpenGroundAsync(path, readOnly: false, sectorSize);
         return await OfflineHost.RunAsync(ground, OfflinePorts(), act, stop);

@@ -23,7 +23,7 @@ static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
     public static HostNode CreateNode(
-        NodeOptions options, ILeaseGround ground, Func<NodeParts, KindParts> kind, NodeAddress address, NodeMetrics metrics, ILogger log, out INodeService verbs, out IDisposable? guard,
+        NodeOptions options, IControlArea ground, Func<NodeParts, KindParts> kind, NodeAddress address, NodeMetrics metrics, ILogger log, out INodeService verbs, out IDisposable? guard,
         MetricsPage page)
     {
         var identity = new HostIdentity(
@@ -65,7 +65,7 @@ static class NodeComposition
         return node;
     }
 
-    static AuthorityKeeper KeepAuthority(NodeOptions options, ILeaseGround ground, HostNode node, IMembers members, NodeAddress address, ILogger log)
+    static AuthorityKeeper KeepAuthority(NodeOptions options, IControlArea ground, HostNode node, IMembers members, NodeAddress address, ILogger log)
     {
         var keys = new AuthorityKeys(members, node.Membership);
         var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
@@ -93,7 +93,7 @@ static class NodeComposition
 
     public static Task WarmUpTakeoverAsync() => TakeoverWarmup.RunAsync(ThisHost.BootClock, ThisHost.Choice);
 
-    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, ILeaseGround ground, ILogger log) => options.Watchdog switch
+    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea ground, ILogger log) => options.Watchdog switch
     {
         "none" => (WatchdogKind.None, ground.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
         "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)),
@@ -101,7 +101,7 @@ static class NodeComposition
     };
 
     /// <summary>R26: not said where nobody chose it and systemd does not run, as in most containers: nobody puts these to sleep one by one.</summary>
-    static SleepWatch? Sleep(NodeOptions options, ILeaseGround ground, SleepGate gate, ILogger log)
+    static SleepWatch? Sleep(NodeOptions options, IControlArea ground, SleepGate gate, ILogger log)
     {
         var mayExpect = options.Sleep is not null || Directory.Exists("/run/systemd/system");
         if (options.Sleep == "none" || !mayExpect && !File.Exists(LogindSleep.DefaultSocket))

@@ -107,7 +107,7 @@ static class NodeHost
         new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
         [options.Name!, new Uri(address.Url).Host, .. ThisHost.Names()], local, node.Messages?.Members, forwarder, node.People, NodeLog.OpenAudit(), others);
 
-    static void Announce(NodeOptions options, ILeaseGround domain, NodeAddress address, Socket listener, ILogger log)
+    static void Announce(NodeOptions options, IControlArea domain, NodeAddress address, Socket listener, ILogger log)
     {
         try
         {

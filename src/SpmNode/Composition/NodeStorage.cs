@@ -7,7 +7,7 @@ using OvirtSpm.FilePool;
 namespace OvirtSpm.SpmNode.Composition;
 
 /// <summary>The domain that a node serves, opened, and what its kind adds to the node.</summary>
-sealed record NodeStorage(ILeaseGround Ground, Func<NodeParts, KindParts> Kind) : IDisposable
+sealed record NodeStorage(IControlArea Ground, Func<NodeParts, KindParts> Kind) : IDisposable
 {
     public static async Task<NodeStorage> OpenAsync(NodeOptions options, ILogger log)
     {

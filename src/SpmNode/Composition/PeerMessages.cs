@@ -32,7 +32,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public Task RekeyAsync() => mesh.RekeyAsync();
 
-    public string? TlsOf(int host, ulong generation) => mesh.TlsOf(new Life(host, generation));
+    public string? TlsOf(int host, ulong generation) => mesh.TlsOf(new HostGeneration(host, generation));
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -49,7 +49,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     }
 
     public static PeerMessages Create(
-        NodeOptions options, ILeaseGround ground, Membership membership, NodeAddress address, Func<SpmRole?> role, Func<INodeService> node, NodeMetrics metrics, ILogger log)
+        NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role, Func<INodeService> node, NodeMetrics metrics, ILogger log)
     {
         // Hosts know each other by their keys, whichever way they ask.
         var speaksTls = !IsPassedOnTo(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);

@@ -12,7 +12,7 @@ namespace OvirtSpm.SpmNode.LeaseService;
 /// A vote that is wiped may have been the only copy of a decision; but whoever learned of it wrote the leader, and its host cannot learn
 /// any more. A new leader says free, in the highest version that any vote knows: versions never go back.
 /// </remarks>
-sealed class LeaseRepair(ILeaseGround ground, ILeaseArea area, long offset, string name, TimeProvider bootClock)
+sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, string name, TimeProvider bootClock)
 {
     /// <param name="Hosts">Whose end must be proven before.</param>
     public sealed record Fault(string Where, RecordError Error, long OffsetBytes, IReadOnlyList<int> Hosts, byte[] Before, byte[] After);

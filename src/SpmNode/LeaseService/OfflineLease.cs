@@ -19,14 +19,14 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     /// <summary>Between two attempts while waiting: the names of hosts that joined meanwhile are read again.</summary>
     static readonly TimeSpan Slice = TimeSpan.FromSeconds(10);
 
-    readonly ILeaseGround ground;
+    readonly IControlArea ground;
     readonly Membership membership;
     readonly ResourceLease lease;
     readonly CancellationTokenSource renewing = new();
     readonly Task<LeaseLost> renewal;
     bool left;
 
-    OfflineLease(ILeaseGround ground, string name, Membership membership, ResourceLease lease)
+    OfflineLease(IControlArea ground, string name, Membership membership, ResourceLease lease)
     {
         (this.ground, Name, this.membership, this.lease) = (ground, name, membership, lease);
         renewal = membership.Keeper!.RunAsync(renewing.Token);
@@ -52,7 +52,7 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     /// <param name="wait">How long to wait while somebody else has it; zero: be refused at once.</param>
     /// <param name="onlyFromTheDead">Wait for a holder to be proven dead, but never for one that lives.</param>
     /// <exception cref="Refusal">It is held (by whom is said), does not exist, cannot be believed, or no host id is free.</exception>
-    public static async Task<OfflineLease> TakeAsync(ILeaseGround ground, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
+    public static async Task<OfflineLease> TakeAsync(IControlArea ground, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
     {
         var offset = await new LeaseDirectory(ground).FindAsync(name);
         var membership = await OfflineJoin.JoinAsync(ground, ports, new OfflineRetry(ports, stop), stop);

@@ -20,7 +20,7 @@ sealed record LiveHost(
 {
     static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(300);
 
-    readonly VerdictStore verdicts = new(Membership.Ground);
+    readonly DecisionStore verdicts = new(Membership.Ground);
 
     public int Id => Membership.Identity.HostId;
 

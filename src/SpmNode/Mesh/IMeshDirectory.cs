@@ -1,19 +1,19 @@
 namespace OvirtSpm.SpmNode.Mesh;
 
 /// <summary>Where messages reach a host, as it says on the LUN.</summary>
-sealed record Peer(Life Life, string Address, int Port);
+sealed record Peer(HostGeneration HostGeneration, string Address, int Port);
 
 /// <summary>What the LUN says about who is there. The mesh believes nothing else.</summary>
 interface IMeshDirectory
 {
     /// <summary>Null while no host id is held.</summary>
-    Life? Self { get; }
+    HostGeneration? Self { get; }
 
     /// <summary>Who holds the SPM lease, by the last look.</summary>
-    Life? Spm { get; }
+    HostGeneration? Spm { get; }
 
     /// <summary>Null where no message reaches that life of the host id.</summary>
-    Peer? Find(Life life);
+    Peer? Find(HostGeneration life);
 
     /// <summary>By the API address in its host record.</summary>
     Peer? At(string url);
@@ -22,7 +22,7 @@ interface IMeshDirectory
     IReadOnlyList<Peer> Others { get; }
 
     /// <summary>That life of the host id has ended: given back, proven dead, or followed by another.</summary>
-    bool IsOver(Life life);
+    bool IsOver(HostGeneration life);
 
     /// <summary>A host of this pool shows this key: SHA-256 of its SubjectPublicKeyInfo, in hexadecimal digits.</summary>
     /// <remarks>Asked in the middle of a handshake; may read the LUN for a second.</remarks>

@@ -32,7 +32,7 @@ sealed class LeaseDowning : IDowningProvider
             {
                 foreach (var member in cluster.State.Unreachable)
                 {
-                    if (Life.Of(member.Roles) is { } life && directory.IsOver(life))
+                    if (HostGeneration.Of(member.Roles) is { } life && directory.IsOver(life))
                     {
                         cluster.Down(member.Address);
                     }

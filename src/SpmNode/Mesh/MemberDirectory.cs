@@ -12,7 +12,7 @@ namespace OvirtSpm.SpmNode.Mesh;
 /// <param name="speaksTls">Whoever asks this host at the address that it tells reaches its own TLS.</param>
 /// <param name="refusesPlain">Other machines are answered in no other way.</param>
 sealed class MemberDirectory(
-    ILeaseGround ground, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
+    IControlArea ground, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
     : IMeshDirectory
 {
     /// <summary>In the middle of a handshake; storage that takes longer makes the other side ask again.</summary>
@@ -30,52 +30,52 @@ sealed class MemberDirectory(
     Task reading = Task.CompletedTask;
     Task pause = Task.CompletedTask;
     Task? nextLook;
-    Life? announced;
+    HostGeneration? announced;
     TaskCompletionSource announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public Life? Self => membership.IsValid ? new Life(membership.Identity.HostId, membership.Generation) : null;
+    public HostGeneration? Self => membership.IsValid ? new HostGeneration(membership.Identity.HostId, membership.Generation) : null;
 
-    public Life? Spm => role() switch
+    public HostGeneration? Spm => role() switch
     {
         null => null,
         { Term: not null } => Self,
-        { Leader: { IsReadable: true, IsFree: false } seen } => new Life(seen.OwnerId, seen.Generation),
+        { Leader: { IsReadable: true, IsFree: false } seen } => new HostGeneration(seen.OwnerId, seen.Generation),
         _ => null,
     };
 
     public IReadOnlyList<Peer> Others =>
     [
         .. (membership.Keeper?.Hosts.Snapshot() ?? []).Where(host => host.Id != membership.Identity.HostId && host.State == HostState.Live)
-            .Select(host => Find(new Life(host.Id, host.Generation))).OfType<Peer>(),
+            .Select(host => Find(new HostGeneration(host.Id, host.Generation))).OfType<Peer>(),
     ];
 
     /// <summary>This host answers over TLS, and other machines in no other way.</summary>
     public (bool IsSpoken, bool IsNeeded) Tls => (speaksTls, speaksTls && refusesPlain);
 
     /// <summary>What another host wrote last; null for one that says nothing.</summary>
-    public MemberRecord? RecordOf(Life life) => life.Host >= 1 && life.Host <= known.Length ? known[life.Host - 1].Of(life.Generation) : null;
+    public MemberRecord? RecordOf(HostGeneration life) => life.Host >= 1 && life.Host <= known.Length ? known[life.Host - 1].Of(life.Generation) : null;
 
     /// <summary>For people.</summary>
     public string Call(int host) => KnownHost.Call(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
 
-    public bool MayLead(Life life) => membership.RecordOf(life.Host, life.Generation)?.Maintenance == false;
+    public bool MayLead(HostGeneration life) => membership.RecordOf(life.Host, life.Generation)?.Maintenance == false;
 
-    public Peer? Find(Life life) =>
+    public Peer? Find(HostGeneration life) =>
         // Another machine's loopback address leads back here.
         RecordOf(life) is { IsClosed: false, Address.Length: > 0 } record
         && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(record.Address)}"))
             ? new Peer(life, record.Address, record.Port) : null;
 
     public Peer? At(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there) && At(there.IdnHost, there.Port) is { } record
-        ? Find(new Life(record.Host, record.Generation)) : null;
+        ? Find(new HostGeneration(record.Host, record.Generation)) : null;
 
     /// <summary>By the address in its host record. Of two lives there, or two machines whose loopback it is, the one that lives and that this host reaches.</summary>
     public MemberRecord? At(string host, int port) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
         record is { IsClosed: false } && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
         && Uri.TryCreate(there.Url, UriKind.Absolute, out var url) && url.Port == port && url.IdnHost.Equals(host, StringComparison.OrdinalIgnoreCase)
-        && !IsOver(new Life(record.Host, record.Generation)) && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(there.Url)));
+        && !IsOver(new HostGeneration(record.Host, record.Generation)) && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(there.Url)));
 
-    public bool IsOver(Life life) =>
+    public bool IsOver(HostGeneration life) =>
         membership.Keeper?.Hosts.Find(life.Host) is { } seen
         && (seen.Generation > life.Generation || seen.Generation == life.Generation && seen.State is HostState.Dead or HostState.Free);
 
@@ -207,5 +207,5 @@ sealed class MemberDirectory(
     /// <summary>Of whatever life: a host keeps its key. One that is dead or has left shows nothing.</summary>
     int? HostOf(string key) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
         record is { IsClosed: false } && (record.Key == key || record.NextKey == key)
-        && !IsOver(new Life(record.Host, record.Generation)))?.Host;
+        && !IsOver(new HostGeneration(record.Host, record.Generation)))?.Host;
 }

@@ -32,7 +32,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         {
             return false;
         }
-        if (system is { } former && former.Life != self)
+        if (system is { } former && former.HostGeneration != self)
         {
             await EndAsync(former);
         }
@@ -66,17 +66,17 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     public async ValueTask DisposeAsync() => await EndAsync();
 
-    MeshLook Look(MeshSystem now, Life self)
+    MeshLook Look(MeshSystem now, HostGeneration self)
     {
         var (place, spm) = (now.Place, directory.Spm);
         var peer = spm is { } there && there != self ? directory.Find(there) : null;
-        var isStray = place == MeshPlace.Inside && peer is not null && !now.Members.Contains(peer.Life);
+        var isStray = place == MeshPlace.Inside && peer is not null && !now.Members.Contains(peer.HostGeneration);
         strayedSince = isStray ? strayedSince ?? Now : null;
         return new MeshLook(self, spm, peer, place, asked, hasFounded, Now - strayedSince);
     }
 
     /// <exception cref="IOException">There is no port to be had; tried again later.</exception>
-    bool Begin(Life self)
+    bool Begin(HostGeneration self)
     {
         (began, pause) = (Now, pause == TimeSpan.Zero ? FirstPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, LongestPause.Ticks)));
         nextBegin = began + pause;

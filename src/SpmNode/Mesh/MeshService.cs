@@ -22,11 +22,11 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
     /// <summary>Storage may answer late once.</summary>
     const int LooksUntilRead = 3;
 
-    readonly Dictionary<Life, TimeSpan> missedFrom = [];
+    readonly Dictionary<HostGeneration, TimeSpan> missedFrom = [];
     readonly NetworkReports reports = new();
     readonly KeyChange rekeying = new(key, LooksUntilRead * recordsPace, clock);
     volatile NetworkSight? sight;
-    (Life? Spm, int Looks) searched;
+    (HostGeneration? Spm, int Looks) searched;
     TimeSpan? readAt;
     bool isTold;
     bool hasGreeted;
@@ -44,7 +44,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             + "Try again when it does.") : rekeying.AskAsync();
 
     /// <inheritdoc cref="IPeerMessages.TlsOf"/>
-    public string? TlsOf(Life life) => (life == directory.Self ? directory.Tls : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
+    public string? TlsOf(HostGeneration life) => (life == directory.Self ? directory.Tls : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
     {
         (true, true) => "only",
         (true, _) => "yes",
@@ -84,7 +84,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             readAt = Time;
             foreach (var peer in directory.Others)
             {
-                var record = directory.RecordOf(peer.Life)!;
+                var record = directory.RecordOf(peer.HostGeneration)!;
                 reports.Read(Time, record.Host, record.Sequence, record.Reached);
             }
             isTold &= directory.IsPublished(key);
@@ -162,12 +162,12 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
     NetworkSight See(MeshSystem system)
     {
         var (others, members) = (directory.Others, system.Others);
-        foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.Life)).ToList())
+        foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.HostGeneration)).ToList())
         {
             missedFrom.Remove(gone);
         }
         var (reaches, watched) = (new Dictionary<int, bool>(), new List<SeenHost>());
-        foreach (var life in others.Select(peer => peer.Life))
+        foreach (var life in others.Select(peer => peer.HostGeneration))
         {
             var isMember = members.TryGetValue(life, out var seen);
             // Once it was reached it is missed at once; before that it may be on its way.

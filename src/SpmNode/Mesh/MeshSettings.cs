@@ -23,7 +23,7 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
     /// Ticks are 100 ms because an idle node's time goes into them.
     /// The type of an adapter has no blank in it: Akka would keep the quotes around it.
     /// </remarks>
-    public Config Configuration(Life life) => ConfigurationFactory.ParseString($$"""
+    public Config Configuration(HostGeneration life) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
         akka.stdout-loglevel = OFF
         akka.loggers = ["{{typeof(MeshLog).FullName}}, {{assembly}}"]

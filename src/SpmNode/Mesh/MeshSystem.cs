@@ -23,14 +23,14 @@ sealed class MeshSystem : IAsyncDisposable
     readonly PeerLinks links;
     bool wasInside;
 
-    MeshSystem(ActorSystem system, Life life)
+    MeshSystem(ActorSystem system, HostGeneration life)
     {
-        (this.system, Life) = (system, life);
+        (this.system, HostGeneration) = (system, life);
         cluster = Akka.Cluster.Cluster.Get(system);
         links = new PeerLinks(system);
     }
 
-    public Life Life { get; }
+    public HostGeneration HostGeneration { get; }
 
     public int Port => cluster.SelfAddress.Port!.Value;
 
@@ -47,15 +47,15 @@ sealed class MeshSystem : IAsyncDisposable
     }
 
     /// <summary>The others in the mesh: whether each is reached, and whether this host knows by its own heartbeats or was told.</summary>
-    public IReadOnlyDictionary<Life, (bool IsReached, bool IsOwnTrial)> Others
+    public IReadOnlyDictionary<HostGeneration, (bool IsReached, bool IsOwnTrial)> Others
     {
         get
         {
             var now = cluster.State;
-            var others = new Dictionary<Life, (bool, bool)>();
+            var others = new Dictionary<HostGeneration, (bool, bool)>();
             foreach (var member in now.Members)
             {
-                if (Life.Of(member.Roles) is { } life && life != Life)
+                if (HostGeneration.Of(member.Roles) is { } life && life != HostGeneration)
                 {
                     others[life] = (IsReached(member, now), cluster.FailureDetector.IsMonitoring(member.Address));
                 }
@@ -67,11 +67,11 @@ sealed class MeshSystem : IAsyncDisposable
     /// <summary>Some member misses another, as far as it was told here.</summary>
     public bool IsAnyMissed => !cluster.State.Unreachable.IsEmpty;
 
-    public IReadOnlySet<Life> Members => cluster.State.Members.Select(member => Life.Of(member.Roles)).OfType<Life>().ToHashSet();
+    public IReadOnlySet<HostGeneration> Members => cluster.State.Members.Select(member => HostGeneration.Of(member.Roles)).OfType<HostGeneration>().ToHashSet();
 
     /// <param name="node">Answers what others ask.</param>
     /// <exception cref="IOException">The port cannot be had.</exception>
-    public static MeshSystem Start(MeshSettings settings, Life life, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
+    public static MeshSystem Start(MeshSettings settings, HostGeneration life, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
     {
         ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(settings.Configuration(life))
             .And(new MeshSetup(directory, log))
@@ -114,7 +114,7 @@ sealed class MeshSystem : IAsyncDisposable
     public bool Reaches(Peer peer)
     {
         var (now, address) = (cluster.State, AddressOf(peer));
-        return !links.IsLost(address) && now.Members.Any(member => member.Address.Equals(address) && Life.Of(member.Roles) == peer.Life && IsReached(member, now));
+        return !links.IsLost(address) && now.Members.Any(member => member.Address.Equals(address) && HostGeneration.Of(member.Roles) == peer.HostGeneration && IsReached(member, now));
     }
 
     /// <returns>Null when no answer came, as far as can be told.</returns>

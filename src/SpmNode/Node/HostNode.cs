@@ -29,7 +29,7 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
     ITerm? verbsOfTerm;
     SeenHosts? hosts;
 
-    public ILeaseGround Ground => membership.Ground;
+    public IControlArea Ground => membership.Ground;
 
     public Membership Membership => membership;
 

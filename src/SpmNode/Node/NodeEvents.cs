@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Node;
 
 /// <summary>A node's answers about the pool's history: from memory while it is SPM, else from the LUN.</summary>
 /// <param name="queue">Events on their way; null where none are kept.</param>
-sealed class NodeEvents(ILeaseGround ground, HistoryQueue? queue, TimeProvider clock)
+sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider clock)
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 

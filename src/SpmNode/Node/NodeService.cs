@@ -43,7 +43,7 @@ sealed class NodeService : INodeService
                 "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
     }
 
-    ILeaseGround Ground => node.Ground;
+    IControlArea Ground => node.Ground;
 
     public IHostService Hosts { get; }
 

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Offline;
 /// <summary>A host of the pool that holds a host id for one verb, and nothing else.</summary>
 static class OfflineHost
 {
-    public static async Task<T> RunAsync<T>(ILeaseGround domain, OfflinePorts ports, Func<ILeaseGround, Membership, Task<T>> act, CancellationToken stop)
+    public static async Task<T> RunAsync<T>(IControlArea domain, OfflinePorts ports, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
     {
         var membership = await OfflineJoin.JoinAsync(domain, ports, new OfflineRetry(ports, stop), stop);
         using var renewing = new CancellationTokenSource();
@@ -26,7 +26,7 @@ static class OfflineHost
     }
 
     /// <summary>What a killed verb of this machine left in the activation map of its host id.</summary>
-    public static async Task AdoptAsync(ILeaseGround ground, Membership membership)
+    public static async Task AdoptAsync(IControlArea ground, Membership membership)
     {
         if (ground is PoolDomain domain)
         {

@@ -12,7 +12,7 @@ namespace OvirtSpm.SpmNode.Offline;
 static class OfflineJoin
 {
     /// <exception cref="Refusal">All of these host ids are in use, or none of them can be believed.</exception>
-    public static async Task<Membership> JoinAsync(ILeaseGround ground, OfflinePorts ports, OfflineRetry patience, CancellationToken stop)
+    public static async Task<Membership> JoinAsync(IControlArea ground, OfflinePorts ports, OfflineRetry patience, CancellationToken stop)
     {
         // Its io timeout is 1 s whatever the pool's is: the sectors of these ids were initialised with it, so joining takes seconds, and the lease
         // of a verb that is killed ends soon.
@@ -53,7 +53,7 @@ static class OfflineJoin
     /// First what a crashed verb of this machine left, above all the one that has the SPM lease: under its own name and with R7's
     /// lock in hand that life is over, so nobody has to wait until it is proven dead.
     /// </summary>
-    static async Task<IEnumerable<int>> OrderAsync(ILeaseGround ground, OfflinePorts ports)
+    static async Task<IEnumerable<int>> OrderAsync(IControlArea ground, OfflinePorts ports)
     {
         var held = (await new HostWatch(ground, ports.BootClock).HeldAsync()).Where(holder => holder.IsBelieved).ToDictionary(holder => holder.HostId);
         var sector = new byte[ground.SectorSize];
@@ -64,7 +64,7 @@ static class OfflineJoin
     }
 
     /// <summary>R11: an id whose activation map is another machine's, or cannot be believed, is not adopted. There are others.</summary>
-    static async Task<bool> MayUseMapAsync(ILeaseGround ground, HostIdentity identity)
+    static async Task<bool> MayUseMapAsync(IControlArea ground, HostIdentity identity)
     {
         var own = await ActivationMaps.ReadAsync(ground, identity.HostId);
         if (!own.IsReadable)

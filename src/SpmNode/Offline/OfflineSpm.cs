@@ -12,7 +12,7 @@ sealed class OfflineSpm : IAsyncDisposable
     internal static readonly TimeSpan FenceMargin = TimeSpan.FromMilliseconds(200);
     const int MostTries = 3;
 
-    readonly ILeaseGround ground;
+    readonly IControlArea ground;
     readonly OfflinePorts ports;
     readonly OfflineRetry patience;
     readonly ResourceLease lease;
@@ -20,7 +20,7 @@ sealed class OfflineSpm : IAsyncDisposable
     readonly Task<LeaseLost> renewal;
     PoolFence? fence;
 
-    OfflineSpm(ILeaseGround ground, OfflinePorts ports, OfflineRetry patience, Membership membership)
+    OfflineSpm(IControlArea ground, OfflinePorts ports, OfflineRetry patience, Membership membership)
     {
         (this.ground, this.ports, this.patience, Membership, lease) = (ground, ports, patience, membership, membership.SpmLease!);
         renewal = membership.Keeper!.RunAsync(renewing.Token);
@@ -29,7 +29,7 @@ sealed class OfflineSpm : IAsyncDisposable
     public Membership Membership { get; }
 
     /// <exception cref="Refusal">No host id for offline verbs is free, or none can be believed.</exception>
-    public static async Task<OfflineSpm> JoinAsync(ILeaseGround ground, OfflinePorts ports, CancellationToken stop)
+    public static async Task<OfflineSpm> JoinAsync(IControlArea ground, OfflinePorts ports, CancellationToken stop)
     {
         var patience = new OfflineRetry(ports, stop);
         return new OfflineSpm(ground, ports, patience, await OfflineJoin.JoinAsync(ground, ports, patience, stop));

@@ -107,7 +107,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         {
             if (await IsFreshAsync(Leases, SpmLeaseOffset))
             {
-                await ResourceFormat.InitialiseAsync(Leases, SpmLeaseOffset, Geometry, Lockspace, ILeaseGround.SpmResource);
+                await ResourceFormat.InitialiseAsync(Leases, SpmLeaseOffset, Geometry, Lockspace, IControlArea.SpmResource);
             }
             var index = new byte[XleasesLayout.IndexBytes];
             var external = named.Window(0, named.SizeBytes);

@@ -15,8 +15,8 @@ namespace OvirtSpm.SpmNode.People;
 /// <param name="others">Asks the other hosts, the SPM first, for the key; each answer as it comes.</param>
 /// <param name="names">Of this host.</param>
 sealed class AuthorityKeeper(
-    ILeaseGround ground, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others, Func<IReadOnlyCollection<string>> names,
-    TimeProvider clock, ILogger log) : IPeople
+    IControlArea ground, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others, Func<IReadOnlyCollection<string>> names,
+    TimeProvider clock, ILogger log) : IRemoteAuth
 {
     /// <summary>While this host has no key, and while it has.</summary>
     static readonly TimeSpan Seeking = TimeSpan.FromSeconds(2), Looking = TimeSpan.FromSeconds(3);
@@ -28,7 +28,7 @@ sealed class AuthorityKeeper(
     const int PatientLooks = 15;
 
     readonly AccessStore store = new(ground);
-    readonly ShownTokens tokens = new(new AccessStore(ground), clock);
+    readonly TokenValidator tokens = new(new AccessStore(ground), clock);
     readonly SemaphoreSlim one = new(1);
     volatile Authority? own;
     volatile SslStreamCertificateContext? signed;

@@ -77,7 +77,7 @@ sealed class SchemeProgram
         using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.",
             talks: true, makesFiles: true);
         process.StandardInput.Close();
-        var (answer, complaint) = (new SaidText(process.StandardOutput), new SaidText(process.StandardError));
+        var (answer, complaint) = (new CapturedOutput(process.StandardOutput), new CapturedOutput(process.StandardError));
         try
         {
             await process.WaitForExitAsync(ended.Token);
@@ -93,7 +93,7 @@ sealed class SchemeProgram
                 $"{address.Shown} cannot be reached: '{program} {verb}' exited with {process.ExitCode}{await SaidAsync(complaint)}.");
     }
 
-    async Task<string> SaidAsync(SaidText complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said
+    async Task<string> SaidAsync(CapturedOutput complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said
         ? $": {address.Hide(said)}"
         : " and printed no error";
 

@@ -44,7 +44,7 @@ public sealed class LiveOperationTests
 
             var chains = ((string[])["db", "log"]).Select(disk => next.Work.Chain(next.Work.Find(disk))).ToList();
             var found = string.Join(", ", chains.Select(chain => string.Join(' ', chain.Select(volume => volume.Alias))));
-            var isDecided = !dies || (operation is "stopped snapshot" or "revert" ? found == after : await new VerdictStore(next.Domain).HasAsync(Host, Operation));
+            var isDecided = !dies || (operation is "stopped snapshot" or "revert" ? found == after : await new DecisionStore(next.Domain).HasAsync(Host, Operation));
             Assert.True(found == (isDecided ? after : Before), $"after {writes} writes: {found}; {string.Join("; ", next.Notes)}");
             Assert.Equal(chains.Sum(chain => chain.Count), next.Work.Volumes.Count);
             Assert.All(next.Work.Volumes, volume => Assert.True(volume is { IsUsable: true, Mark: null } && volume.Tags.Parent == volume.Parent, $"after {writes} writes: {volume.Alias} {volume.Mark}"));
@@ -78,7 +78,7 @@ public sealed class LiveOperationTests
     public async Task A_verdict_survives_one_damaged_copy_and_two_are_not_taken_for_none(int copy)
     {
         var domain = await PoolDomain.OpenAsync(await TestDomain.LunAsync());
-        var (verdicts, garbage) = (new VerdictStore(domain), Enumerable.Repeat((byte)7, 512).ToArray());
+        var (verdicts, garbage) = (new DecisionStore(domain), Enumerable.Repeat((byte)7, 512).ToArray());
         await verdicts.ChangeAsync(Host, 1, _ => []);
         await verdicts.ChangeAsync(Host, 1, _ => [Operation]);
 
@@ -105,7 +105,7 @@ public sealed class LiveOperationTests
         {
             await term.Cells.CommitAsync([.. (join.Pulls ? chain.Take(2).Reverse() : chain).Select(term.Work.Layer)], () => true, new Progress<double>(), default);
         }
-        await new VerdictStore(term.Domain).ChangeAsync(Host, 1, _ => [Operation]);
+        await new DecisionStore(term.Domain).ChangeAsync(Host, 1, _ => [Operation]);
         await UseAsync(term, ActivationMode.Inactive);
         await term.Live.StepAsync(new LiveStep.End(LiveEnding.Abandoned) { Task = task });
     }

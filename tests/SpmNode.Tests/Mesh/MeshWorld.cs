@@ -12,9 +12,9 @@ sealed class MeshWorld : IAsyncDisposable
     readonly ConcurrentDictionary<int, MeshHost> hosts = [];
     readonly string state = Directory.CreateTempSubdirectory("spm-mesh-").FullName;
 
-    public Life? Spm { get; set; }
+    public HostGeneration? Spm { get; set; }
 
-    public ConcurrentDictionary<Life, bool> Over { get; } = [];
+    public ConcurrentDictionary<HostGeneration, bool> Over { get; } = [];
 
     public IReadOnlyCollection<MeshHost> Hosts => [.. hosts.Values.OrderBy(host => host.Number)];
 
@@ -79,19 +79,19 @@ sealed class MeshHost : IMeshDirectory
     /// <summary>In the place of its own, when somebody else listens there.</summary>
     public int? ToldPort { get; set; }
 
-    public Life? Self => new Life(Number, Generation);
+    public HostGeneration? Self => new HostGeneration(Number, Generation);
 
-    public Life? Spm => world.Spm;
+    public HostGeneration? Spm => world.Spm;
 
     public IReadOnlyList<Peer> Others => [.. world.Hosts.Where(host => host != this).Select(host => host.Peer).OfType<Peer>()];
 
-    public Peer? Peer => Node.System is { } system && system.Life == Self ? new Peer(system.Life, $"{world.Address}", ToldPort ?? system.Port) : null;
+    public Peer? Peer => Node.System is { } system && system.HostGeneration == Self ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
 
-    public Peer? Find(Life life) => world.Hosts.Select(host => host.Peer).FirstOrDefault(peer => peer?.Life == life);
+    public Peer? Find(HostGeneration life) => world.Hosts.Select(host => host.Peer).FirstOrDefault(peer => peer?.HostGeneration == life);
 
     public Peer? At(string url) => world.Hosts.FirstOrDefault(host => host.Url == url)?.Peer;
 
-    public bool IsOver(Life life) => world.Over.ContainsKey(life) || world.Hosts.Any(host => host.Number == life.Host && host.Generation > life.Generation);
+    public bool IsOver(HostGeneration life) => world.Over.ContainsKey(life) || world.Hosts.Any(host => host.Number == life.Host && host.Generation > life.Generation);
 
     public bool Knows(string key) => world.Hosts.Any(host => host.IsKnown && host.Key.Hash == key);
 
@@ -100,5 +100,5 @@ sealed class MeshHost : IMeshDirectory
         Node.System is { Place: MeshPlace.Inside } system && others.All(other => other == this || other.Self is { } life && system.Others.TryGetValue(life, out var seen) && seen.IsReached);
 
     public string Describe() =>
-        $"{Self}: {Node.System?.Place}, members {string.Join(' ', Node.System?.Members ?? new HashSet<Life>())}, reached {Node.System?.Others.Values.Count(seen => seen.IsReached)}\n  {string.Join("\n  ", Log)}";
+        $"{Self}: {Node.System?.Place}, members {string.Join(' ', Node.System?.Members ?? new HashSet<HostGeneration>())}, reached {Node.System?.Others.Values.Count(seen => seen.IsReached)}\n  {string.Join("\n  ", Log)}";
 }

@@ -11,16 +11,16 @@ using OvirtSpm.Tests.Doubles;
 namespace OvirtSpm.SpmNode.Tests.People;
 
 /// <summary>A pool in memory with its authority and its grants, and a node of it that answers over TLS.</summary>
-sealed class TestPeople : IPeople, IAsyncDisposable
+sealed class TestPeople : IRemoteAuth, IAsyncDisposable
 {
     readonly string state = Directory.CreateTempSubdirectory("spm-people-").FullName;
     readonly NodeKey key;
-    readonly ShownTokens tokens;
+    readonly TokenValidator tokens;
     ServedNode? served;
 
     TestPeople(TestTerm term, Authority authority, GrantChanges grants, TimeProvider clock)
     {
-        (Term, Authority, Grants, tokens) = (term, authority, grants, new ShownTokens(new AccessStore(term.Domain), clock));
+        (Term, Authority, Grants, tokens) = (term, authority, grants, new TokenValidator(new AccessStore(term.Domain), clock));
         (key, Signed) = (NodeKey.Open(state, Guid.Empty), authority.Sign(["localhost", "127.0.0.1"], clock.GetUtcNow()));
         Shown = Signed;
         Node = new ScriptedNode { Trusted = authority.Reply };
@@ -44,7 +44,7 @@ sealed class TestPeople : IPeople, IAsyncDisposable
 
     public SslStreamCertificateContext? Signed { get; }
 
-    string? IPeople.Key => Authority.Key;
+    string? IRemoteAuth.Key => Authority.Key;
 
     public static async Task<TestPeople> StartAsync(TimeProvider? clock = null, ICallers? callers = null)
     {

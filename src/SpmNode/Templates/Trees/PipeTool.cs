@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Templates.Trees;
 sealed class PipeTool : IAsyncDisposable
 {
     readonly Process process;
-    readonly SaidText complaint;
+    readonly CapturedOutput complaint;
     readonly TimeProvider clock;
 
     /// <param name="package">Which brings the program, for people.</param>
@@ -18,7 +18,7 @@ sealed class PipeTool : IAsyncDisposable
         var missing = $"{program} is not installed; it unpacks archives of root file systems. Install {package}.";
         // Its words are read here.
         process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, talks: true, makesFiles);
-        (complaint, this.clock) = (new SaidText(process.StandardError), clock);
+        (complaint, this.clock) = (new CapturedOutput(process.StandardError), clock);
     }
 
     public Stream Input => process.StandardInput.BaseStream;

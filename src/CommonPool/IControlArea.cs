@@ -7,8 +7,8 @@ using OvirtSpm.Volumes.SpmVolume;
 
 namespace OvirtSpm.CommonPool;
 
-/// <summary>What every pool has on its storage, whatever its volumes lie on: host ids, leases, records of hosts, the journal, the history.</summary>
-interface ILeaseGround : IHostIds, IDisposable
+/// <summary>What a shared domain of any kind stores: host ids, leases, host records, the journal and the event log.</summary>
+interface IControlArea : IHostIds, IDisposable
 {
     /// <summary>The SPM's resource, as oVirt calls it.</summary>
     public const string SpmResource = "SDM";

@@ -8,7 +8,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.SpmNode.People;
 
 /// <summary>What tokens are worth: as it stands on the LUN, read again every few seconds while they are shown.</summary>
-sealed class ShownTokens(AccessStore store, TimeProvider clock)
+sealed class TokenValidator(AccessStore store, TimeProvider clock)
 {
     /// <summary>So long a grant that was taken back goes on.</summary>
     static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);

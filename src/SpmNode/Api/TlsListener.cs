@@ -12,7 +12,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace OvirtSpm.SpmNode.Api;
 
 /// <summary>TLS and plain HTTP on one port: the first byte tells them apart, so hosts need no second one in their firewalls.</summary>
-static class MemberDoor
+static class TlsListener
 {
     /// <summary>Hosts of the pool ask for this name, and only they are asked for a certificate: no browser bothers people with that.</summary>
     public const string ServerName = "member.spm.invalid";
@@ -26,7 +26,7 @@ static class MemberDoor
     static readonly TimeSpan FirstByteLimit = TimeSpan.FromSeconds(30);
 
     /// <param name="people">Whoever asks for any other name sees what is shown to them.</param>
-    public static void Open(ListenOptions door, IMembers members, IPeople? people)
+    public static void Open(ListenOptions door, IMembers members, IRemoteAuth? people)
     {
         SslStreamCertificateContext? shown = null;
         door.Protocols = HttpProtocols.Http1;

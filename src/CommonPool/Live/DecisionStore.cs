@@ -4,7 +4,7 @@ using OvirtSpm.Volumes.SpmVolume;
 namespace OvirtSpm.CommonPool.Live;
 
 /// <summary>G2: the verdicts on the storage. Each host writes its own; the SPM reads them.</summary>
-sealed class VerdictStore(ILeaseGround ground)
+sealed class DecisionStore(IControlArea ground)
 {
     readonly SemaphoreSlim writing = new(1);
 

@@ -4,7 +4,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.SpmNode.Api;
 
 /// <summary>People and programs on other machines: what this host shows them, and what they show it.</summary>
-interface IPeople
+interface IRemoteAuth
 {
     /// <summary>For browsers and other programs: the administrator's own certificate, or what the pool's authority signed. Null as long as there is neither.</summary>
     SslStreamCertificateContext? Shown { get; }

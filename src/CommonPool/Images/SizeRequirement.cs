@@ -4,7 +4,7 @@ using OvirtSpm.Volumes.Sizes;
 namespace OvirtSpm.CommonPool.Images;
 
 /// <summary>What a disk needs as a volume, by oVirt's rules for block storage.</summary>
-static class Needs
+static class SizeRequirement
 {
     /// <param name="contentBytes">What a qcow2 of its content has, as qemu-img measures it.</param>
     public static MeasureReply Of(long capacityBytes, long contentBytes, GrowthPolicy policy, long extentBytes)

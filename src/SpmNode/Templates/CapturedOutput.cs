@@ -3,7 +3,7 @@ using System.Text;
 namespace OvirtSpm.SpmNode.Templates;
 
 /// <summary>What a program says, read while it runs: it would wait for ever for somebody to read it. Only the beginning is kept.</summary>
-sealed class SaidText
+sealed class CapturedOutput
 {
     const int MostCharacters = 8192;
 
@@ -13,7 +13,7 @@ sealed class SaidText
     readonly StringBuilder text = new();
     readonly Task reading;
 
-    public SaidText(StreamReader output) => reading = ReadAsync(output);
+    public CapturedOutput(StreamReader output) => reading = ReadAsync(output);
 
     /// <summary>Asked when the program has ended.</summary>
     public async Task<string> AllAsync(TimeProvider clock)
