@@ -58,7 +58,7 @@ public class LinkedVolumeTests
         Assert.Equal("skip activation", (await host.DoAsync("lvs --noheadings -o lv_skip_activation fast/web")).Trim());
 
         // The template's server is gone, too: what is here is enough.
-        await host.DoAsync($"until grep -q 'not needed any more' /run/spm/templates/*/*.log; do sleep 0.2; done; mv {Template} /tmp/away");
+        await host.DoAsync($"until grep -q 'is no longer needed' /run/spm/templates/*/*.log; do sleep 0.2; done; mv {Template} /tmp/away");
         await host.DoAsync($"kill -9 $(cut -d' ' -f1 {Kept}.owner); echo 3 >/proc/sys/vm/drop_caches; cmp -n $(stat -c %s /tmp/raw) {path} /tmp/raw");
         await node.SignalAsync("KILL");
         await host.DoAsync($"echo 3 >/proc/sys/vm/drop_caches; cmp -n $(stat -c %s /tmp/raw) {path} /tmp/raw");

@@ -149,7 +149,7 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
             await domain.SanlockAsync("renew_id", "-s", domain.Lockspace(3), "-e", "vdsm-host-3", "-o", "1");
             await Task.WhenAny(waiting, Task.Delay(TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken));
         }
-        (await waiting).Refused("host id 3 ('vdsm-host-3') lives", "maintenance");
+        (await waiting).Refused("host id 3 ('vdsm-host-3') is alive", "maintenance");
 
         // Gone in order: the lease its life held is free with it, and the epoch is above what oVirt's SPM had.
         await domain.SanlockAsync("release_id", "-s", domain.Lockspace(3));
