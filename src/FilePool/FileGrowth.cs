@@ -6,7 +6,7 @@ using OvirtSpm.Volumes.Volume;
 namespace OvirtSpm.FilePool;
 
 /// <summary>Makes the disk of a raw volume larger, while no guest uses it: the file, then what is said of it.</summary>
-/// <remarks>In between the file is larger than its text says, which nobody sees. Absolute, so that asking twice grows once.</remarks>
+/// <remarks>In between the file is larger than its record, as after a resize by QEMU. Absolute, so that asking twice grows once.</remarks>
 sealed class FileGrowth(FileWork work)
 {
     public async Task<VolumeInfo> GrowAsync(VolumeInfo volume, long bytes)
@@ -20,9 +20,10 @@ sealed class FileGrowth(FileWork work)
         {
             throw Refusal.Conflict($"cannot extend volume {volume.Name}: other volumes are based on it, so it must not change.");
         }
-        var capacity = CowSizes.RoundCapacity(bytes);
         using var locked = work.Locks.Take([volume.Uuid]);
         await using var hold = await work.HoldAsync([volume]);
+        // QEMU may have grown the file beyond what is requested.
+        var capacity = CowSizes.RoundCapacity(Math.Max(bytes, await work.RawCapacityAsync(volume) ?? 0));
         await work.Space.ResizeAsync(volume.Name, capacity);
         volume = await work.WriteSlotAsync(volume, slot => (slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacity) }).WithNextGeneration());
         work.Fenced(volume.Name);

@@ -128,6 +128,9 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public override Task RefuseCoveredAsync(VolumeInfo volume) =>
         term.Volumes.File(volume.Uuid) is { } file ? ForeignOverlay.RefuseAsync(term.Domain.Storage, file) : Task.CompletedTask;
 
+    public override async Task<long?> RawCapacityAsync(VolumeInfo volume) =>
+        term.Volumes.File(volume.Uuid) is { } file ? (await term.Share.LookAsync(file.Path))?.SizeBytes / 512 * 512 : null;
+
     public override IDisposable Promise(Guid volume, long bytes, string what) => new FileSpaceRules(term).Promise(volume, bytes, what);
 
     /// <summary>F1: a new text takes the place of the old one. A template's is in the folder of each disk made from it, too; its own folder counts.</summary>

@@ -2,13 +2,11 @@ using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Files;
-using OvirtSpm.Volumes.Qcow2;
 using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.FilePool;
 
-/// <summary>Finds the overlay that <c>virsh snapshot-create-as --disk-only</c> creates beside a volume.</summary>
-/// <remarks>The guest writes to that file from then on, so the volume alone holds old data.</remarks>
+/// <summary>Finds an <see cref="ExternalSnapshot"/> of a volume in a directory.</summary>
 static class ForeignOverlay
 {
     /// <exception cref="Refusal">The volume has one.</exception>
@@ -30,11 +28,10 @@ static class ForeignOverlay
         var folder = $"{DomainFiles.Images}/{file.Folders[0]}";
         foreach (var entry in (await storage.Share.ListAsync(folder) ?? []).Where(IsForeign))
         {
-            if (Path.GetFileName(await BackingFileAsync(storage, $"{folder}/{entry.Name}")) == file.Info.Name)
+            if (await IsAboveAsync(storage, $"{folder}/{entry.Name}", file.Info.Name))
             {
-                return $"its latest data is in {storage.Share.Path}/{folder}/{entry.Name}, an external snapshot that is not part of the "
-                    + "pool. Merge that file ('virsh blockcommit --active --pivot', or 'qemu-img commit' while the guest is off), "
-                    + "then remove it. 'spm snapshot create' takes snapshots inside the pool";
+                return ExternalSnapshot.Fault($"{storage.Share.Path}/{folder}/{entry.Name}")
+                    + ". 'spm snapshot create' takes snapshots inside the pool";
             }
         }
         return null;
@@ -43,22 +40,18 @@ static class ForeignOverlay
     static bool IsForeign(ImageEntry entry) => entry.Kind == EntryKind.File && !FileCatalogue.IsText(entry)
         && !FileCatalogue.IsUuid(entry.Name) && !entry.Name.EndsWith(FileCatalogue.LeaseSuffix, StringComparison.Ordinal);
 
-    static async Task<string?> BackingFileAsync(FileStorage storage, string path)
+    static async Task<bool> IsAboveAsync(FileStorage storage, string path, string name)
     {
         try
         {
             using var open = storage.Share.OpenFile(path, readOnly: true, storage.Description.BlockSize, 0);
-            if (open.Data.SizeBytes == 0)
-            {
-                return null;
-            }
-            var image = new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0));
-            return (await Qcow2Image.OpenAsync(image)).Extensions.BackingFile;
+            return open.Data.SizeBytes > 0 && await ExternalSnapshot.IsAboveAsync(
+                new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), name);
         }
-        catch (Exception other) when (other is Qcow2Refused or IOException)
+        catch (IOException)
         {
-            // Any stray file, or one that was removed meanwhile.
-            return null;
+            // A file that was removed meanwhile.
+            return false;
         }
     }
 }

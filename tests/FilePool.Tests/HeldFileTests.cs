@@ -46,6 +46,28 @@ public sealed class HeldFileTests
         Assert.Equal(disk, (await spm.AskAsync(new VolumeChange.Collapse { Volume = top })).Volume);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_raw_disk_that_QEMU_has_grown_keeps_its_end(bool isExtended)
+    {
+        const long Grown = 128 * MiB + 512;
+        using var share = await TestShare.CreateAsync();
+        var spm = await share.LeadAsync();
+        var raw = (await spm.CreateAsync(format: "raw")).Volume;
+        Tool.Run("qemu-io", "-f", "raw", "-c", $"truncate {Grown}", "-c", "write -P 7 128M 512", share.FileOf(raw));
+        if (isExtended)
+        {
+            await spm.AskAsync(new ExtendVolumeRequest(100 * MiB, null, null, null) { Volume = raw });
+        }
+
+        var top = await spm.CreateAsync(parent: raw);
+
+        Assert.InRange(top.VirtualSizeBytes, Grown, Grown + 4096);
+        Tool.Run("qemu-io", "-r", "-f", "qcow2", "-c", "read -P 7 128M 512", share.FileOf(top.Volume));
+        Assert.All(await share.ListAsync(), volume => Assert.Empty(volume.Problems));
+    }
+
     [Fact]
     public async Task No_guest_gets_a_file_that_is_being_changed()
     {

@@ -57,6 +57,37 @@ public class VolumeTests(BtrfsDisk disk)
     }
 
     [Fact]
+    public async Task A_disk_that_QEMU_has_grown_keeps_its_end_in_copies_and_is_never_shortened()
+    {
+        await using var pool = await disk.OwnAsync();
+        var path = pool.PathOf(await pool.CreateAsync("db"));
+        Tool.Run("qemu-img", "resize", "-f", "raw", path, "128M");
+        Write(path, 120 << 20, 'e');
+
+        Assert.Equal(128L << 20, (await pool.InfoAsync("db")).VirtualSizeBytes);
+        await RefusedAsync("would be truncated", new VolumeChange.Resize(100 << 20) { Volume = "db" }, pool);
+        var copy = await pool.CreateAsync("copy", parent: "db");
+        Assert.Equal((128L << 20, 'e'), (copy.VirtualSizeBytes, Read(pool.PathOf(copy), 120 << 20)));
+    }
+
+    [Fact]
+    public async Task A_disk_with_an_external_snapshot_is_neither_activated_nor_copied_until_that_is_merged()
+    {
+        await using var pool = await disk.OwnAsync();
+        var path = pool.PathOf(await pool.CreateAsync("db"));
+        var overlay = Path.ChangeExtension(path, "monday");
+        Tool.Run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", path, overlay);
+
+        await RefusedAsync(overlay, new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", null, Parent: "db"), pool);
+        await RefusedAsync(overlay, new MeasureVolumeRequest("db"), pool);
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => pool.Pool.AttachAsync("db", readOnly: false));
+        Assert.Contains("external snapshot", refusal.Message, StringComparison.Ordinal);
+
+        File.Delete(overlay);
+        Assert.Equal(path, (await pool.Pool.AttachAsync("db", readOnly: false)).Path);
+    }
+
+    [Fact]
     public async Task What_a_guest_uses_is_not_deleted_and_active_volumes_are_told_after_a_restart()
     {
         Tool.Needs("qemu-io");

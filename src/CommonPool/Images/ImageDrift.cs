@@ -40,13 +40,18 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         > DomainLimits.LargestDiskBytes => throw Refusal.Conflict(
             $"QEMU has grown volume {volume.Name} beyond {SizeText.Format(DomainLimits.LargestDiskBytes)}, the largest supported disk. "
             + "Activate it and copy it with 'qemu-img convert', or shrink it with 'qemu-img resize --shrink'."),
-        long bytes => await work.WriteSlotAsync(volume, slot => slot with { CapacityBytes = CowSizes.RoundCapacity(bytes) }),
+        long bytes => await work.WriteSlotAsync(volume, slot => slot with
+        {
+            // A raw file that is shorter than its record counts as truncated.
+            CapacityBytes = slot.Format == VolumeFormat.Raw ? bytes : CowSizes.RoundCapacity(bytes),
+        }),
     };
 
     /// <remarks>A marked volume or an open operation has its own order of header and record.</remarks>
     async Task<long?> GrownToAsync(VolumeInfo volume) =>
-        volume is { IsUsable: true, Mark: null, Slot: { Format: VolumeFormat.Cow } slot } && !work.IsInUse(volume)
-        && await imager.CapacityAsync(work.Layer(volume)) is { } bytes && bytes > slot.CapacityBytes ? bytes : null;
+        volume is { IsUsable: true, Mark: null, Slot: { } slot } && !work.IsInUse(volume)
+        && await (slot.Format == VolumeFormat.Cow ? imager.CapacityAsync(work.Layer(volume)) : work.RawCapacityAsync(volume)) is { } bytes
+        && bytes > slot.CapacityBytes ? bytes : null;
 
     VolumeInfo? Find(string reference)
     {

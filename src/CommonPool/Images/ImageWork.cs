@@ -41,6 +41,8 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <exception cref="Refusal">Another program has put an overlay on it, which has the newer data.</exception>
     public virtual Task RefuseCoveredAsync(VolumeInfo volume) => Task.CompletedTask;
 
+    /// <summary>The size of a raw volume's disk by its storage; null where QEMU cannot change it.</summary>
+    public virtual Task<long?> RawCapacityAsync(VolumeInfo volume) => Task.FromResult<long?>(null);
     /// <exception cref="Refusal">Over-commit does not allow that it may need so much.</exception>
     public abstract IDisposable Promise(Guid volume, long bytes, string what);
 

@@ -108,14 +108,19 @@ sealed class BtrfsStore : ILocalStore
         }
     });
 
-    public Task<IVolumeDraft> SnapshotAsync(StoredVolume from, VolumeNotes wanted) => DraftAsync(wanted with { ContentBytes = from.Notes.ContentBytes }, draft =>
+    public async Task<IVolumeDraft> SnapshotAsync(StoredVolume from, VolumeNotes wanted)
     {
-        BtrfsCalls.Snapshot(places.Place(from.Uuid, from.Notes.IsTemplate), draft);
-        if (wanted.Content == VolumeContent.Disk && wanted.SizeBytes != from.Notes.SizeBytes)
+        var place = places.Place(from.Uuid, from.Notes.IsTemplate);
+        await BtrfsOverlay.RefuseAsync(place, from.Notes);
+        return await DraftAsync(wanted with { ContentBytes = from.Notes.ContentBytes }, draft =>
         {
-            DiskSteps.SetLength($"{draft}/{BtrfsPlaces.DiskFile}", wanted.SizeBytes);
-        }
-    });
+            BtrfsCalls.Snapshot(place, draft);
+            if (wanted.Content == VolumeContent.Disk && wanted.SizeBytes != from.Notes.SizeBytes)
+            {
+                DiskSteps.SetLength($"{draft}/{BtrfsPlaces.DiskFile}", wanted.SizeBytes);
+            }
+        });
+    }
 
     public Task NoteAsync(VolumeNotes changed) => Task.Run(() =>
     {
@@ -165,8 +170,9 @@ sealed class BtrfsStore : ILocalStore
 
     public string PathOf(StoredVolume volume) => places.PathOf(volume.Notes);
 
-    public Task<string> AttachAsync(StoredVolume volume, bool readOnly) => Task.Run(() =>
+    public Task<string> AttachAsync(StoredVolume volume, bool readOnly) => Task.Run(async () =>
     {
+        await BtrfsOverlay.RefuseAsync(places.Place(volume.Uuid, volume.Notes.IsTemplate), volume.Notes);
         if (LocalHomes.Of(Settings, volume.Notes) is { } home)
         {
             Directory.CreateDirectory(home);

@@ -50,6 +50,8 @@ sealed class BtrfsTable(BtrfsPlaces places, string boot)
             try
             {
                 var disk = places.PathOf(entry.Notes);
+                // QEMU can grow the file, as for 'virsh blockresize': a copy of the recorded size would lack its end.
+                volume = volume with { Notes = entry.Notes with { SizeBytes = Math.Max(entry.Notes.SizeBytes, LengthOf(disk)) } };
                 volume = volume with { AllocatedBytes = AllocatedBytes(disk), OwnBytes = withOwn ? FileExtents.Read(disk).Where(extent => !extent.IsShared).Sum(extent => extent.Length) : null };
             }
             catch (IOException gone)
@@ -79,11 +81,13 @@ sealed class BtrfsTable(BtrfsPlaces places, string boot)
             ?? (entry.Notes.IsTemplate && !BtrfsCalls.IsReadOnly(place) ? "the template is writable" : null)
             ?? (entry.Notes.Content == VolumeContent.Tree ? Directory.Exists(disk) ? null : $"{disk} does not exist"
                 : !File.Exists(disk) ? $"{disk} does not exist"
-                : new FileInfo(disk).Length != entry.Notes.SizeBytes ? $"its file has {new FileInfo(disk).Length} bytes, not {entry.Notes.SizeBytes}"
+                : LengthOf(disk) < entry.Notes.SizeBytes ? $"its file has {LengthOf(disk)} bytes, not {entry.Notes.SizeBytes}"
                 : BtrfsCalls.IsWrittenInPlace(disk) ? null
                     : "its file is copy-on-write, so it has checksums that guest writes can invalidate");
         return new Finding(problem is null, "volume", problem is null ? entry.Notes.Name : $"{entry.Notes.Name}: {problem}");
     }
+
+    static long LengthOf(string path) => new FileInfo(path) is { Exists: true } file ? file.Length : 0;
 
     static unsafe long AllocatedBytes(string path)
     {
