@@ -144,6 +144,11 @@ static class ActivationVerbs
             { reference, force, domain, on, url, json };
         command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
         {
+            if (parsed.GetValue(force))
+            {
+                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => parsed.GetValue(domain) is { } local
+                    ? LunAccess.OpenReader(local) : CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20)));
+            }
             if (parsed.GetValue(domain) is { } place)
             {
                 VolumeOutput.PrintOne(await LocalAccess.At(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop), parsed.GetValue(json));

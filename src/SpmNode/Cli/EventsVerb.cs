@@ -39,6 +39,11 @@ static class EventsVerb
             if (!parsed.GetValue(follow))
             {
                 Print(events, parsed.GetValue(json));
+                if (asked.Limit is null && events.Count >= EventsRequest.UsualLimit)
+                {
+                    await Console.Error.WriteLineAsync(
+                        $"spm: these are the newest {events.Count} events; --limit shows up to {EventsRequest.MostLimit}.");
+                }
                 return 0;
             }
             await FollowAsync(pool, asked with { Limit = null }, events, parsed.GetValue(json), stop);

@@ -46,6 +46,7 @@ static class MoveVerb
                     here, there, parsed.GetValue(sectorSize), volume, parsed.GetValue(wait), progress, stop)),
                 _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
             };
+            await ShortPrefix.CheckAsync(volume, () => CommonOptions.OpenPool(parsed, (Ends(parsed).Lun, Ends(parsed).Url), sectorSize));
             var moved = await RunningGuest.TryChangeAsync(Ends(parsed).Url, new GuestWork.Move(to, RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] }, asJson, stop)
                 ?? await TerminalProgress.RunAsync("moving", asJson, run);
             VolumeVerbs.Say(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");

@@ -92,10 +92,15 @@ static class TemplateVerbs
         };
         var devices = new Option<bool>("--allow-devices") { Description = "for a tree: allow device nodes" };
         return Verb("add", "Register an image as a template for new volumes. It is copied once, when it is first needed.",
-            [uri], async (pool, parsed, _) =>
+            [uri], async (pool, parsed, stop) =>
         {
+            var source = Full(parsed.GetValue(uri)!);
+            if (Uri.TryCreate(source, UriKind.Absolute, out var address) && address.IsFile)
+            {
+                await SourceFile.CheckAsync(address.LocalPath, isRaw: parsed.GetValue(format) == "raw", stop);
+            }
             var made = await pool.AskAsync(new AddTemplateRequest(
-                parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(parsed.GetValue(uri)!), parsed.GetValue(format) ?? "", parsed.GetValue(alias), parsed.GetValue(devices)));
+                parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", source, parsed.GetValue(format) ?? "", parsed.GetValue(alias), parsed.GetValue(devices)));
             VolumeOutput.PrintOne(made, parsed.GetValue(json));
             var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
             // Among templates the newest one has the name.
@@ -103,28 +108,7 @@ static class TemplateVerbs
             {
                 VolumeOutput.WarnOfNamesakes(made);
             }
-            if (parsed.GetValue(format) == "raw" && File.Exists(parsed.GetValue(uri)))
-            {
-                await WarnOfContentAsync(parsed.GetValue(uri)!);
-            }
         }, format, alias, uuid, devices);
-    }
-
-    /// <summary>Here, where the user sees it: a node that fetches the file later can only log it.</summary>
-    static async Task WarnOfContentAsync(string path)
-    {
-        try
-        {
-            using var file = LunAccess.OpenImage(path);
-            if (await SourceHeader.ReadAsync(file, DiskFormat.Raw) is SourceCheck.Whole { Doubt: { } doubt })
-            {
-                await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {path} {doubt}."));
-            }
-        }
-        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException or Refusal)
-        {
-            // Only the node has to be able to read it.
-        }
     }
 
     /// <summary>A node may run in another directory.</summary>

@@ -34,7 +34,8 @@ static class UsageErrors
     public static int? TellOptionAsName(ParseResult parsed)
     {
         // Behind '--' anything is a name, and a program that is to be run has options of its own.
-        var options = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash).Where(token => token.Value is ['-', '-', _, ..]);
+        var options = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
+            .Where(token => token.Value is ['-', '-', _, ..] or ['-', >= 'a' and <= 'z' or >= 'A' and <= 'Z', ..]);
         var names = parsed.CommandResult.Children.OfType<ArgumentResult>().Where(result => result.Argument.Name != "command")
             .SelectMany(result => result.Tokens);
         if (names.Intersect<Token>(options, ReferenceEqualityComparer.Instance).FirstOrDefault() is not { Value: var unknown })

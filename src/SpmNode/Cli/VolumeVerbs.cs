@@ -219,6 +219,10 @@ static class VolumeVerbs
         }, async (pool, parsed, asked, stop) =>
         {
             var asJson = parsed.GetValue(json);
+            if (asked.Adopt is { } adopted)
+            {
+                await SourceFile.CheckAsync(adopted, isRaw: asked.Format == "raw", stop);
+            }
             if (asked is { Parent: { } origin, Now: false })
             {
                 await TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop);

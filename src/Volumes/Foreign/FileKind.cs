@@ -1,3 +1,4 @@
+using System.Text;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.Volumes.Foreign;
@@ -22,12 +23,13 @@ sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
         (0, [0x1f, 0x8b, 8], Packed("gzip", "gunzip")),
         (0, [0xfd, .. "7zXZ"u8, 0], Packed("xz", "unxz")),
         (0, [0x28, 0xb5, 0x2f, 0xfd], Packed("zstd", "unzstd")),
+        (0, [0x04, 0x22, 0x4d, 0x18], Packed("lz4", "unlz4")),
         (0, [.. "BZh"u8], Packed("bzip2", "bunzip2")),
         (0, [.. "PK"u8, 3, 4], Packed("zip", "unzip")),
         (0, [.. "7z"u8, 0xbc, 0xaf, 0x27, 0x1c], Packed("7z", "7z x")),
         (257, [.. "ustar"u8], new("an archive (tar or OVA)", "unpack it first ('tar -xf'): the disk is one of the files in it")),
-        (0, [.. "<!DOCTYPE"u8], new("a web page", "the download returned that instead of the disk image")),
-        (0, [.. "<html"u8], new("a web page", "the download returned that instead of the disk image")),
+        .. new[] { "<!DOCTYPE", "<!doctype", "<html", "<HTML", "<?xml" }.Select(start =>
+            (0, Encoding.ASCII.GetBytes(start), new FileKind("a web page", "the download returned that instead of the disk image"))),
     ];
 
     public static async ValueTask<FileKind?> OfAsync(IImageArea area)

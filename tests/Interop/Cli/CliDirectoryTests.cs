@@ -33,6 +33,7 @@ public sealed class CliDirectoryTests : IDisposable
     public async Task A_short_prefix_deletes_for_a_script_unless_the_domain_refuses_it_and_an_option_is_no_name()
     {
         await CreateAsync();
+        (await RunAsync("volume", "rename", "db", "-f")).Misused("has no option '-f'");
         (await RunAsync("snapshot", "create", "db", "--nmae")).Misused("has no option '--nmae'", "Did you mean '--name'?");
         await SpmAsync("domain", "set", "--short-prefixes", "refuse");
         (await RunAsync("volume", "delete", "db01")).Misused("no volume has the alias 'db01'", Disk);
