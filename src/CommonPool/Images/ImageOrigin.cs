@@ -40,7 +40,13 @@ abstract record ImageOrigin
         }
         if (request.Parent is { } below)
         {
-            var parent = Readable(work.Find(below), "cannot be a parent", work)[0];
+            var chain = Readable(work.Find(below), "cannot be a parent", work);
+            var parent = chain[0];
+            if (chain.Count >= ImageChain.LongestChain)
+            {
+                throw Refusal.Conflict($"volume {parent.Name} cannot be a parent: its chain has {chain.Count} volumes, "
+                    + "which is the maximum. Delete some snapshots.");
+            }
             if (request.Format != "cow")
             {
                 throw Refusal.Invalid("a volume with a parent must have the format 'cow': raw cannot store only the differences.");

@@ -15,6 +15,9 @@ public sealed record GuestState(
     /// <inheritdoc cref="GuestDisks.VirtualBytes"/>
     public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; init; } = new Dictionary<VolumeKey, long>();
 
+    /// <summary>QEMU is connected, and has so far refused every query for its disks.</summary>
+    public bool IsUnreadable { get; init; }
+
     /// <inheritdoc cref="GuestDisks.Covered"/>
     public IReadOnlyList<VolumeKey> Covered { get; init; } = [];
 }

@@ -105,6 +105,7 @@ public sealed partial class GuestWatch
         {
             VirtualBytes = disks.VirtualBytes,
             Covered = disks.Covered,
+            IsUnreadable = session is not null && !looked && lookTrouble.Length > 0,
         };
         Changed?.Invoke(state);
     }

@@ -3,7 +3,6 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Foreign;
 using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Cli;

@@ -19,7 +19,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         Refusal refusal => refusal,
         QmpCommandException => Refusal.Conflict($"{failed.Message}."),
         IOException => Refusal.Unavailable($"{failed.Message.TrimEnd('.')}."),
-        _ => Refusal.Damaged($"a defect in this program stopped it: {failed.GetType().Name}: {failed.Message}"),
+        _ => Refusal.Damaged($"a bug in this program stopped it: {failed.GetType().Name}: {failed.Message}"),
     };
 
     public async Task<VolumeReply> RunAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)

@@ -49,6 +49,7 @@ static class NodeWarnings
         }
         foreach (var (asked, watch) in node.Guests.Watches())
         {
+            Add(Care, watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null);
             // An overlay on a volume that was activated read-only takes nothing out of the pool.
             foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
                 .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))

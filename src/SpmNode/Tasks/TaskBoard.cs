@@ -99,7 +99,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
         catch (Exception broken)
         {
             // Told, not thrown: nobody waits for this call, and the work has ended all the same.
-            end = status => status.Failed(Refusal.Damaged($"a defect in this program stopped it: {broken.GetType().Name}: {broken.Message}"));
+            end = status => status.Failed(Refusal.Damaged($"a bug in this program stopped it: {broken.GetType().Name}: {broken.Message}"));
         }
         lock (gate)
         {

@@ -54,7 +54,7 @@ sealed class FaultRun(int nodeCount, int seed, TimeSpan duration, Action<string>
         CheckWithLvm(cluster);
         Report(nodes, clients, observer);
         Assert.True(ledger.Violations.Count == 0, $"seed {seed}:\n{string.Join('\n', ledger.Violations.Take(20))}");
-        Assert.All(nodes, node => Assert.DoesNotMatch("a (bug|defect) in this program", node.Log));
+        Assert.All(nodes, node => Assert.DoesNotMatch("a bug in this program", node.Log));
         // Seen on the LUN: on a busy machine a whole epoch may end without an acknowledgement.
         Assert.True(observer.Epochs.Count > 1, "the role never moved: the faults hit nobody");
     }
