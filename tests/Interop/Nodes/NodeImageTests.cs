@@ -66,8 +66,8 @@ public sealed class NodeImageTests
         await pool.ReadAsync(leaf, whole);
 
         await pool.Host.AskAsync(new VolumeChange.Set(Legality: "illegal") { Volume = leaf });
-        await pool.RefusedAsync("says Illegal", () => pool.Host.ActivateAsync(leaf, readOnly: false));
-        await pool.RefusedAsync("says Illegal", () => pool.Host.AskAsync(new VolumeChange.Collapse { Volume = leaf }));
+        await pool.RefusedAsync("marks it Illegal", () => pool.Host.ActivateAsync(leaf, readOnly: false));
+        await pool.RefusedAsync("marks it Illegal", () => pool.Host.AskAsync(new VolumeChange.Collapse { Volume = leaf }));
         var legal = await pool.Host.AskAsync(new VolumeChange.Set(Legality: "legal") { ExpectedGeneration = 0, Volume = leaf });
         Assert.Equal(("legal", 1, "ready"), (legal.Legality, legal.Generation!.Value, legal.State));
         await pool.RefusedAsync("has generation 1, not 0", () => pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 0, Volume = leaf }));
