@@ -67,7 +67,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
         }
         if (await membership.IsStillAsync(host.View))
         {
-            await new MemberRecordStore(term.Domain).CloseAsync(host.Id, fenced);
+            await new MemberRecordStore(term.Domain).CloseAsync(host.Id, host.View.Generation, fenced);
         }
         log.Say(
             $"{host} was confirmed dead: " +

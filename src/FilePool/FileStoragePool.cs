@@ -105,7 +105,7 @@ sealed class FileStoragePool : ILeadingPool
         {
             await new VolumeUses(term.Share).RemoveAsync(entry);
         }
-        await new MemberRecordStore(term.Domain).CloseAsync(host.Id, new FencedArea(term.Domain.Spm, term.Fence));
+        await new MemberRecordStore(term.Domain).CloseAsync(host.Id, host.View.Generation, new FencedArea(term.Domain.Spm, term.Fence));
         return new ConfirmDeadReply(host.Id, host.Name, [], 0);
     }
 

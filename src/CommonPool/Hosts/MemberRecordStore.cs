@@ -29,14 +29,18 @@ sealed class MemberRecordStore(IControlArea ground)
 
     /// <summary>Closes the key of a host that is dead: nobody believes it until that host has written another record, in its next life.</summary>
     /// <param name="fenced">The volume <c>spm</c> as the SPM writes it.</param>
-    public async Task CloseAsync(int host, ILeaseArea fenced)
+    public async Task CloseAsync(int host, ulong generation, ILeaseArea fenced)
     {
-        if ((await ReadAsync(host)) is { Newest: { IsClosed: false } last } copies)
+        var copies = await ReadAsync(host);
+        // A host may die before it has written a record for its generation, and the first release writes none.
+        var last = copies.Newest ?? new MemberRecord(ground.Superblock.Pool, host, 0, 0, Guid.Empty, new string('0', 64), "", 0);
+        if (generation == 0 || last.Generation > generation || last.Generation == generation && last.IsClosed)
         {
-            var sector = new byte[ground.Layout.SectorSize];
-            (last with { Sequence = copies.NextSequence, IsClosed = true }).Format(sector);
-            await fenced.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
+            return;
         }
+        var sector = new byte[ground.Layout.SectorSize];
+        (last with { Generation = generation, Sequence = copies.NextSequence, IsClosed = true }).Format(sector);
+        await fenced.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
     }
 
     /// <summary>R11: an operator has confirmed that the machine of this very generation is off, so no write of it is on its way.</summary>
