@@ -15,10 +15,10 @@ public class PackageUnitTests
     {
         Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");
         await using var run = LabRun.Create();
-        var package = await BuildPackageAsync(run.At("package"));
+        var package = Environment.GetEnvironmentVariable("SPM_PACKAGE") ?? await BuildPackageAsync(run.At("package"));
         string[] disks = ["lun", "directory", "thin", "btrfs"];
         var host = await LabSystemd.BootAsync(await run.BootAsync(1, [.. disks.Select(name => run.CreateLun(name, 12L << 30))]));
-        File.Move(package, Path.Combine(host.Share, "spm.deb"));
+        File.Copy(package, Path.Combine(host.Share, "spm.deb"));
         await host.DoAsync($"dpkg -i {host.Share}/spm.deb", Patience);
 
         await LunAsync(host);

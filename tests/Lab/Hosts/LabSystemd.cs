@@ -15,6 +15,8 @@ internal sealed class LabSystemd(LabHost host) : ILabShell
             set -e
             {LabKernel.Load([.. LabKernel.Files, .. LabKernel.Btrfs])}
             rm -rf /etc/systemd/system/* /lib/systemd/system/*.wants /etc/fstab /usr/sbin/policy-rc.d /etc/spm /var/lib/spm*
+            # The installation would index all manual pages.
+            rm -f /var/lib/man-db/auto-update
             printf '%032d\n' {host.Number} >/etc/machine-id
             mount -t cgroup2 cgroup2 /sys/fs/cgroup
             mkdir -p /dev/shm /etc/systemd/system.conf.d
