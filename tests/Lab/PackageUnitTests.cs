@@ -15,12 +15,18 @@ public class PackageUnitTests
     {
         Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");
         await using var run = LabRun.Create();
-        var package = Environment.GetEnvironmentVariable("SPM_PACKAGE") ?? await BuildPackageAsync(run.At("package"));
+        var package = Environment.GetEnvironmentVariable("SPM_PACKAGE")
+            ?? await RunAsync(Clone.At("spm"), "package", "--output", run.At("package"));
         string[] disks = ["lun", "directory", "thin", "btrfs"];
         var host = await LabSystemd.BootAsync(await run.BootAsync(1, [.. disks.Select(name => run.CreateLun(name, 12L << 30))]));
-        File.Copy(package, Path.Combine(host.Share, "spm.deb"));
-        await host.DoAsync($"dpkg -i {host.Share}/spm.deb", Patience);
-
+        // Under emulation it takes minutes to decompress the package, and to read the database of the borrowed root.
+        await RunAsync("dpkg-deb", "--raw-extract", package, run.At("files"));
+        await RunAsync("dpkg-deb", "--root-owner-group", "-Znone", "--build", run.At("files"), $"{host.Share}/spm.deb");
+        await host.DoAsync($"""
+            mount -t tmpfs dpkg /var/lib/dpkg
+            mkdir /var/lib/dpkg/updates /var/lib/dpkg/info
+            dpkg -i --force-depends {host.Share}/spm.deb
+            """);
         await LunAsync(host);
         await DirectoryAsync(host);
         await ThinAsync(host);
@@ -34,7 +40,9 @@ public class PackageUnitTests
 
     /// <summary>A stand-in for libvirt-guests needs the node until it has stopped, and systemd stops both.</summary>
     static Task<string> LunAsync(LabSystemd host) => host.DoAsync("""
-        spm init --domain /dev/sda --address 127.0.0.1 --yes
+        mkdir -p /dev/disk/by-id
+        ln -s ../../sda /dev/disk/by-id/wwn-0x5000000000000001
+        spm init --domain /dev/disk/by-id/wwn-0x5000000000000001 --address 127.0.0.1 --yes
         grep /dev/watchdog /etc/spm/node.json
         systemctl is-active spm-node
         spm volume create --size 1G --alias disk --wait
@@ -101,13 +109,13 @@ public class PackageUnitTests
         [ -u "$(spm volume activate container --print path)/sbin/init" ]
         """, Patience);
 
-    static async Task<string> BuildPackageAsync(string directory)
+    /// <summary>Runs a program on this machine, and returns what it printed.</summary>
+    static async Task<string> RunAsync(string program, params string[] arguments)
     {
-        var start = new ProcessStartInfo(Clone.At("spm"), ["package", "--output", directory]) { RedirectStandardOutput = true };
-        using var build = Process.Start(start)!;
-        var package = await build.StandardOutput.ReadToEndAsync();
-        await build.WaitForExitAsync();
-        Assert.True(build.ExitCode == 0, "'./spm package' failed");
-        return package.Trim();
+        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)} failed");
+        return output.Trim();
     }
 }

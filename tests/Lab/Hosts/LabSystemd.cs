@@ -15,8 +15,6 @@ internal sealed class LabSystemd(LabHost host) : ILabShell
             set -e
             {LabKernel.Load([.. LabKernel.Files, .. LabKernel.Btrfs])}
             rm -rf /etc/systemd/system/* /lib/systemd/system/*.wants /etc/fstab /usr/sbin/policy-rc.d /etc/spm /var/lib/spm*
-            # The installation would index all manual pages.
-            rm -f /var/lib/man-db/auto-update
             printf '%032d\n' {host.Number} >/etc/machine-id
             mount -t cgroup2 cgroup2 /sys/fs/cgroup
             mkdir -p /dev/shm /etc/systemd/system.conf.d
@@ -39,7 +37,7 @@ internal sealed class LabSystemd(LabHost host) : ILabShell
         var outcome = await RunAsync($"set -ex\n{script}", patience);
         if (outcome.ExitCode != 0)
         {
-            Assert.Fail($"{outcome.Errors}\n{(await RunAsync("journalctl --no-pager --lines 60")).Output}");
+            Assert.Fail($"{outcome.Errors}\n{(await RunAsync("journalctl --no-pager --lines 60 _TRANSPORT=stdout _TRANSPORT=journal")).Output}");
         }
         return outcome.Output;
     }
