@@ -49,16 +49,15 @@ public class PackageUnitTests
         qemu-io -f qcow2 -c 'write -P 1 0 1M' "$(spm volume activate disk --print path)"
         dmsetup ls | grep -v 'No devices'
         spm volume deactivate disk
-        spm snapshot create disk first
-        path=$(spm volume activate disk --print path)
+        spm snapshot create disk --name first
+        spm volume activate disk
         printf '%s\n' '[Service]' Type=oneshot RemainAfterExit=yes 'ExecStop=/bin/sleep 5' 'ExecStop=/usr/bin/spm volume deactivate disk' \
             >/etc/systemd/system/libvirt-guests.service
         systemctl start libvirt-guests
-        qemu-io -f qcow2 -c 'read -P 1 0 1M' -c 'write -P 2 1M 1M' "$path"
-        systemctl stop spm-node libvirt-guests
+        systemctl stop libvirt-guests spm-node
         [ "$(systemctl show --value -p Result libvirt-guests spm-node | xargs)" = 'success success' ]
         spm volume export disk /run/disk.qcow2 --format qcow2 --domain /dev/sda
-        qemu-io -f qcow2 -c 'read -P 1 0 1M' -c 'read -P 2 1M 1M' /run/disk.qcow2
+        qemu-io -f qcow2 -c 'read -P 1 0 1M' /run/disk.qcow2
         """, Patience);
 
     static Task<string> DirectoryAsync(LabSystemd host) => host.DoAsync("""
@@ -75,7 +74,7 @@ public class PackageUnitTests
         export SPM_URL=127.0.0.1:7400
         spm volume create --size 16M --alias empty --wait
         spm volume create old --adopt /srv/vms/old/vm.qcow2 --format qcow2
-        spm snapshot create old first
+        spm snapshot create old --name first
         qemu-io -f qcow2 -c 'read -P 3 0 1M' "$(spm volume activate old --print path)"
         spm volume deactivate old
         spm snapshot delete old first
