@@ -19,6 +19,9 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
     /// <summary>An emulated CPU does not speculate, and the kernel's defences against that slow down every system call.</summary>
     private const string NoMitigations = "mitigations=off";
 
+    /// <summary>With SMAP, an emulated .NET process can cause the kernel oops "supervisor read access in user mode".</summary>
+    private const string Cpu = "max,-smap";
+
     private const int Sigstop = 19, Sigcont = 18;
 
     private readonly LabRun _run;
@@ -58,7 +61,7 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
         File.Delete(qmpSocket);
         List<string> arguments =
         [
-            "-machine", "q35,accel=tcg", "-cpu", "max", "-m", "1024", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
+            "-machine", "q35,accel=tcg", "-cpu", Cpu, "-m", "1024", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
             "-kernel", LabKernel.Image, "-initrd", run.Initramfs,
             "-append", $"console=ttyS0 quiet panic=-1 {Clock} {SameAddresses} {NoMitigations} "
                 + $"lab.name={name} lab.address={AddressOf(number)} lab.share={share}",
