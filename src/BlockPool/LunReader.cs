@@ -73,7 +73,7 @@ sealed class LunReader(ILun lun) : IStoragePool
     public static async Task<DomainView> ViewAsync(PoolDomain domain, string? only = null) =>
         await ViewAsync(domain, await domain.ReadMetadataAsync(), only);
 
-    /// <summary>As <see cref="ViewAsync(PoolDomain, string)"/>, but only what every copy names: for callers that serve volumes by it.</summary>
+    /// <summary>As <see cref="ViewAsync(PoolDomain, string)"/>, but only what every copy names: for serving volumes.</summary>
     /// <remarks><code>
     /// former SPM                      SPM of now                      this host
     /// commit 46: header 1 hangs

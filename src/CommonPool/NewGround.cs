@@ -16,7 +16,8 @@ sealed record NewGround(ILeaseArea Ids, ILeaseArea Leases, ILeaseArea ExternalLe
     {
         var (geometry, lockspace) = (LeaseGeometry.For(Ids.SectorSize, (int)DomainLimits.AlignmentBytes), Domain.ToString());
         await LockspaceFormat.InitialiseAsync(Ids, geometry, lockspace, id => id is >= OfflineHostIds.First and <= OfflineHostIds.Last ? 1 : ioTimeoutSeconds);
-        await ResourceFormat.InitialiseAsync(Leases, DomainLimits.SpmLeaseSlot * DomainLimits.AlignmentBytes, geometry, lockspace, IControlArea.SpmResource);
+        await ResourceFormat.InitialiseAsync(
+            Leases, DomainLimits.SpmLeaseSlot * DomainLimits.AlignmentBytes, geometry, lockspace, IControlArea.SpmResource);
         await LeaseIndexStore.WriteWholeAsync(ExternalLeases, lockspace, now, new Dictionary<int, XleasesRecord>());
         await FormatRecordsAsync();
     }

@@ -59,7 +59,8 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
     });
 
     public Task<MeasureReply> MeasureAsync(StoredVolume volume, CancellationToken stop) => ReadAsync(volume, null, async (layer, _) =>
-        SizeRequirement.Of(volume.Notes.SizeBytes, await Imager.Content.MeasureAsync([layer], VolumeFormat.Cow, stop), GrowthPolicy.Default, Volumes.Domain.DomainLimits.ExtentBytes));
+        SizeRequirement.Of(volume.Notes.SizeBytes, await Imager.Content.MeasureAsync([layer], VolumeFormat.Cow, stop), GrowthPolicy.Default,
+            Volumes.Domain.DomainLimits.ExtentBytes));
 
     async Task<T> ReadAsync<T>(StoredVolume volume, StoredVolume? since, Func<ImageLayer, IDataDevice, Task<T>> act)
     {

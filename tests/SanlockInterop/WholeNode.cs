@@ -86,7 +86,8 @@ internal sealed class WholeNode : IAsyncDisposable
         var domain = await PoolDomain.OpenAsync(lun);
         var keeper = new LeaseKeeper(domain.Ids, domain.Geometry, domain.Lockspace, 200, "observer", domain.Timing, BootTimeProvider.Instance, SystemChoice.Instance, (_, _) => null);
         return await new ResourceLease(
-            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper, BootTimeProvider.Instance, SystemChoice.Instance).PeekAsync();
+            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper,
+            BootTimeProvider.Instance, SystemChoice.Instance).PeekAsync();
     }
 
     public async Task KillAsync()

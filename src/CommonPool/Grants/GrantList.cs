@@ -15,7 +15,8 @@ static class GrantList
         return new AccessReply(pin, [.. (await store.ReadGrantsAsync()).Select(grant => grant.Copies.Newest).OfType<GrantRecord>().Where(grant => grant.Role is not null).Select(grant => Describe(grant, pin))]);
     }
 
-    public static async Task<AuthorityReply> ReadAuthorityAsync(IControlArea ground) => (await new AccessStore(ground).ReadAuthorityAsync()).Newest is { } record
+    public static async Task<AuthorityReply> ReadAuthorityAsync(IControlArea ground) =>
+        (await new AccessStore(ground).ReadAuthorityAsync()).Newest is { } record
         ? Describe(record) : throw Refusal.NotFound("the pool has no certificate authority yet: no node of this version has been SPM.");
 
     public static AuthorityReply Describe(AuthorityRecord record)

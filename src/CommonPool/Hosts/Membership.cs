@@ -10,7 +10,8 @@ namespace OvirtSpm.CommonPool.Hosts;
 
 /// <summary>One host id of the pool: taken, renewed, described on the LUN, given back.</summary>
 sealed class Membership(
-    IControlArea ground, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null, DeadlineEnforcer? guard = null)
+    IControlArea ground, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null,
+    DeadlineEnforcer? guard = null)
 {
     readonly HostRecordStore records = new(ground);
     readonly MemberRecordStore members = new(ground);

@@ -25,7 +25,8 @@ sealed class LiveOperations
     readonly HashSet<ulong> fresh = [];
     volatile TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea ground, IChoice choice, TimeProvider clock, ILogger log)
+    public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea ground, IChoice choice,
+        TimeProvider clock, ILogger log)
     {
         (this.work, this.choice, this.clock, this.log) = (work, choice, clock, log);
         marking = new LiveMarking(work, create);

@@ -13,7 +13,8 @@ static class HeldLeases
         var spm = await LeaseDump.ResourceAsync(ground.Leases, ground.SpmLeaseOffset, ground.Geometry);
         return new HeldLeasesReply(
             ground.Lockspace, [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
-            IControlArea.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion, spm.Leader?.Timestamp);
+            IControlArea.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion,
+            spm.Leader?.Timestamp);
     }
 
     static HostLeaseReply Describe(LeaseDump.HostSector host) => new(

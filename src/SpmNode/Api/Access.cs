@@ -9,8 +9,8 @@ namespace OvirtSpm.SpmNode.Api;
 
 /// <summary>Lets a request through when whoever sent it has the role of its route.</summary>
 /// <param name="members">The hosts of the pool; null where they show no keys.</param>
-/// <param name="people">On other machines; null where no tokens are known.</param>
-sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? people = null)
+/// <param name="auth">Authenticates remote users; null where no tokens are known.</param>
+sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? auth = null)
 {
     /// <summary>For whom a host of the pool asks: believed from these only.</summary>
     public const string CallerHeader = "Spm-Caller";
@@ -35,7 +35,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? peo
         {
             Role.None => next(context),
             { } least when context.Connection.ClientCertificate is not null => AskMemberAsync(least, context, next),
-            { } least when people is not null && TokenOf(context.Request) is { } shown => AskTokenAsync(shown, least, context, next),
+            { } least when auth is not null && TokenOf(context.Request) is { } shown => AskTokenAsync(shown, least, context, next),
             // Read every few seconds: nobody is looked for who sees it in any case.
             Role.Metrics when context.Features.Get<Asking>() is { IsElsewhere: false } => next(context),
             { } least when context.Features.Get<Asking>() is { } asking => asking.Known is { } known && known.Role >= least ? next(context) : AskAsync(asking, least, context, next),
@@ -82,7 +82,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? peo
                 + "and use a new one over https.");
             return;
         }
-        if (AccessToken.Parse(shown) is not { } token || await people!.FindAsync(token) is not { } caller)
+        if (AccessToken.Parse(shown) is not { } token || await auth!.FindAsync(token) is not { } caller)
         {
             PageCookie.Forget(context);
             await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,

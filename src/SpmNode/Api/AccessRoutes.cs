@@ -7,14 +7,14 @@ namespace OvirtSpm.SpmNode.Api;
 /// <summary>The authority's key among hosts, and a new one; who has access is asked as everything else of the pool (<see cref="PoolRoutes"/>).</summary>
 static class AccessRoutes
 {
-    public static void Map(WebApplication app, INodeService node, IRemoteAuth? people)
+    public static void Map(WebApplication app, INodeService node, IRemoteAuth? auth)
     {
         app.MapGet("/v1/authority/key", (HttpContext http) =>
             // Root reads the file; everybody else would only carry it away.
             Access.CallerOf(http) is not { Role: Role.Member } ? throw new Refusal(RefusalCode.Denied,
                 "the CA key is only sent to hosts of the pool.")
-            : people?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the pool's CA key."));
+            : auth?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the pool's CA key."));
         app.MapPost("/v1/authority/renew", (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(
-            node, http, "access ca --renew", people?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
+            node, http, "access ca --renew", auth?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
     }
 }

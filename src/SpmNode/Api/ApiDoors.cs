@@ -9,10 +9,11 @@ namespace OvirtSpm.SpmNode.Api;
 /// <param name="members">The hosts of the pool, which speak TLS with this one; null where they show no keys.</param>
 /// <param name="forwarder">Without it whoever asks for something that another host does is sent there.</param>
 /// <param name="audit">Takes a line for each change and refusal.</param>
-/// <param name="people">On other machines; null where they are not answered.</param>
+/// <param name="auth">Authenticates remote users; null where they are not served.</param>
 /// <param name="others">For the page; without it this node shows only what it knows itself.</param>
 /// <param name="local">This host's own socket, bound and listening; stays the caller's.</param>
-sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null, IForwarder? forwarder = null, IRemoteAuth? people = null, Action<string>? audit = null, IOtherHosts? others = null)
+sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null,
+    IForwarder? forwarder = null, IRemoteAuth? auth = null, Action<string>? audit = null, IOtherHosts? others = null)
 {
     public ICallers Callers { get; } = callers ?? new Everybody();
 
@@ -24,7 +25,7 @@ sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? nam
 
     public IForwarder? Forwarder => forwarder;
 
-    public IRemoteAuth? People => people;
+    public IRemoteAuth? People => auth;
 
     public Action<string>? Audit => audit;
 

@@ -40,6 +40,7 @@ static class PageRoutes
             new object[] { new object[] { "you", "", new { Who = caller?.Who, Role = caller?.Role.ToString().ToLowerInvariant(), Token = PageCookie.TokenOf(http.Request) is not null } } }, WireJson.Options);
     }
 
-    static async ValueTask<bool> MayLookAsync(HttpContext http, IRemoteAuth? people) =>
-        people is null || Access.TokenOf(http.Request) is not { } shown || AccessToken.Parse(shown) is { } token && await people.FindAsync(token) is { Role: >= Role.Viewer };
+    static async ValueTask<bool> MayLookAsync(HttpContext http, IRemoteAuth? auth) =>
+        auth is null || Access.TokenOf(http.Request) is not { } shown
+        || AccessToken.Parse(shown) is { } token && await auth.FindAsync(token) is { Role: >= Role.Viewer };
 }

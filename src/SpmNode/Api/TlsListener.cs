@@ -25,8 +25,8 @@ static class TlsListener
 
     static readonly TimeSpan FirstByteLimit = TimeSpan.FromSeconds(30);
 
-    /// <param name="people">Whoever asks for any other name sees what is shown to them.</param>
-    public static void Open(ListenOptions door, IMembers members, IRemoteAuth? people)
+    /// <param name="auth">Has the certificate for clients that request any other name.</param>
+    public static void Open(ListenOptions door, IMembers members, IRemoteAuth? auth)
     {
         SslStreamCertificateContext? shown = null;
         door.Protocols = HttpProtocols.Http1;
@@ -45,8 +45,8 @@ static class TlsListener
                 ServerCertificateContext = asked.ClientHelloInfo.ServerName switch
                 {
                     ServerName => null,
-                    PoolName => people?.Signed,
-                    _ => people?.Shown,
+                    PoolName => auth?.Signed,
+                    _ => auth?.Shown,
                 } ?? Own(),
                 ClientCertificateRequired = asked.ClientHelloInfo.ServerName == ServerName,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,

@@ -33,8 +33,10 @@ static class MessagesBench
         await app.StartAsync(stop);
 
         var (asking, answering) = (new TwoHosts(1, key.Hash), new TwoHosts(2, key.Hash));
-        await using var asker = MeshSystem.Start(new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(1, 1), key, asking, node, NullLogger.Instance);
-        await using var answerer = MeshSystem.Start(new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(2, 1), key, answering, node, NullLogger.Instance);
+        await using var asker = MeshSystem.Start(
+            new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(1, 1), key, asking, node, NullLogger.Instance);
+        await using var answerer = MeshSystem.Start(
+            new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(2, 1), key, answering, node, NullLogger.Instance);
         asking.Other = new Peer(new HostGeneration(2, 1), "127.0.0.1", answerer.Port);
         answering.Other = new Peer(new HostGeneration(1, 1), "127.0.0.1", asker.Port);
         asker.Found();

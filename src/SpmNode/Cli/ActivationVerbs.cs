@@ -151,7 +151,9 @@ static class ActivationVerbs
             }
             if (parsed.GetValue(domain) is { } place)
             {
-                VolumeOutput.PrintOne(await LocalAccess.At(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop), parsed.GetValue(json));
+                VolumeOutput.PrintOne(
+                    await LocalAccess.At(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop),
+                    parsed.GetValue(json));
                 return 0;
             }
             await using var node = await NodeAt(parsed);

@@ -99,7 +99,8 @@ static class TemplateVerbs
                 await SourceFile.CheckAsync(address.LocalPath, isRaw: parsed.GetValue(format) == "raw", stop);
             }
             var made = await pool.AskAsync(new AddTemplateRequest(
-                parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", source, parsed.GetValue(format) ?? "", parsed.GetValue(alias), parsed.GetValue(devices)));
+                parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", source, parsed.GetValue(format) ?? "", parsed.GetValue(alias),
+                parsed.GetValue(devices)));
             VolumeOutput.PrintOne(made, parsed.GetValue(json));
             var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
             // Among templates the newest one has the name.

@@ -255,7 +255,8 @@ static class LunAccess
     }
 
     /// <summary>Acts as a host of the pool that holds a host id for verbs, and nothing else.</summary>
-    public static async Task<T> AsOfflineHostAsync<T>(string path, int? sectorSize, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
+    public static async Task<T> AsOfflineHostAsync<T>(
+        string path, int? sectorSize, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
     {
         using var ground = await OpenGroundAsync(path, readOnly: false, sectorSize);
         return await OfflineHost.RunAsync(ground, OfflinePorts(), act, stop);

@@ -23,7 +23,8 @@ static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
     public static HostNode CreateNode(
-        NodeOptions options, IControlArea ground, Func<NodeParts, KindParts> kind, NodeAddress address, NodeMetrics metrics, ILogger log, out INodeService verbs, out IDisposable? guard,
+        NodeOptions options, IControlArea ground, Func<NodeParts, KindParts> kind, NodeAddress address, NodeMetrics metrics, ILogger log,
+        out INodeService verbs, out IDisposable? guard,
         MetricsPage page)
     {
         var identity = new HostIdentity(
@@ -65,7 +66,8 @@ static class NodeComposition
         return node;
     }
 
-    static AuthorityKeeper KeepAuthority(NodeOptions options, IControlArea ground, HostNode node, IMembers members, NodeAddress address, ILogger log)
+    static AuthorityKeeper KeepAuthority(
+        NodeOptions options, IControlArea ground, HostNode node, IMembers members, NodeAddress address, ILogger log)
     {
         var keys = new AuthorityKeys(members, node.Membership);
         var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
@@ -93,7 +95,8 @@ static class NodeComposition
 
     public static Task WarmUpTakeoverAsync() => TakeoverWarmup.RunAsync(ThisHost.BootClock, ThisHost.Choice);
 
-    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea ground, ILogger log) => options.Watchdog switch
+    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea ground, ILogger log) =>
+        options.Watchdog switch
     {
         "none" => (WatchdogKind.None, ground.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
         "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)),

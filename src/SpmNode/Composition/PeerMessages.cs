@@ -49,7 +49,8 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     }
 
     public static PeerMessages Create(
-        NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role, Func<INodeService> node, NodeMetrics metrics, ILogger log)
+        NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role, Func<INodeService> node,
+        NodeMetrics metrics, ILogger log)
     {
         // Hosts know each other by their keys, whichever way they ask.
         var speaksTls = !IsPassedOnTo(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);

@@ -52,7 +52,8 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     /// <param name="wait">How long to wait while somebody else has it; zero: be refused at once.</param>
     /// <param name="onlyFromTheDead">Wait for a holder to be proven dead, but never for one that lives.</param>
     /// <exception cref="Refusal">It is held (by whom is said), does not exist, cannot be believed, or no host id is free.</exception>
-    public static async Task<OfflineLease> TakeAsync(IControlArea ground, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
+    public static async Task<OfflineLease> TakeAsync(
+        IControlArea ground, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
     {
         var offset = await new LeaseDirectory(ground).FindAsync(name);
         var membership = await OfflineJoin.JoinAsync(ground, ports, new OfflineRetry(ports, stop), stop);

@@ -53,7 +53,8 @@ sealed class MemberDirectory(
     public (bool IsSpoken, bool IsNeeded) Tls => (speaksTls, speaksTls && refusesPlain);
 
     /// <summary>What another host wrote last; null for one that says nothing.</summary>
-    public MemberRecord? RecordOf(HostGeneration life) => life.Host >= 1 && life.Host <= known.Length ? known[life.Host - 1].Of(life.Generation) : null;
+    public MemberRecord? RecordOf(HostGeneration life) =>
+        life.Host >= 1 && life.Host <= known.Length ? known[life.Host - 1].Of(life.Generation) : null;
 
     /// <summary>For people.</summary>
     public string Call(int host) => KnownHost.Call(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
@@ -73,7 +74,8 @@ sealed class MemberDirectory(
     public MemberRecord? At(string host, int port) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
         record is { IsClosed: false } && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
         && Uri.TryCreate(there.Url, UriKind.Absolute, out var url) && url.Port == port && url.IdnHost.Equals(host, StringComparison.OrdinalIgnoreCase)
-        && !IsOver(new HostGeneration(record.Host, record.Generation)) && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(there.Url)));
+        && !IsOver(new HostGeneration(record.Host, record.Generation))
+        && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(there.Url)));
 
     public bool IsOver(HostGeneration life) =>
         membership.Keeper?.Hosts.Find(life.Host) is { } seen

@@ -44,7 +44,9 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             + "Try again when it does.") : rekeying.AskAsync();
 
     /// <inheritdoc cref="IPeerMessages.TlsOf"/>
-    public string? TlsOf(HostGeneration life) => (life == directory.Self ? directory.Tls : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
+    public string? TlsOf(HostGeneration life) =>
+        (life == directory.Self ? directory.Tls
+            : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
     {
         (true, true) => "only",
         (true, _) => "yes",

@@ -50,4 +50,5 @@ enum MeshPlace
 /// <param name="Asked">Whom this host asked last to be let in.</param>
 /// <param name="HasFounded">This host founded a mesh, and nothing came of it yet.</param>
 /// <param name="StrayedFor">For how long the SPM takes messages and is not in this host's mesh; null when it is.</param>
-sealed record MeshLook(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded, TimeSpan? StrayedFor);
+sealed record MeshLook(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
+    TimeSpan? StrayedFor);

@@ -67,11 +67,13 @@ sealed class MeshSystem : IAsyncDisposable
     /// <summary>Some member misses another, as far as it was told here.</summary>
     public bool IsAnyMissed => !cluster.State.Unreachable.IsEmpty;
 
-    public IReadOnlySet<HostGeneration> Members => cluster.State.Members.Select(member => HostGeneration.Of(member.Roles)).OfType<HostGeneration>().ToHashSet();
+    public IReadOnlySet<HostGeneration> Members =>
+        cluster.State.Members.Select(member => HostGeneration.Of(member.Roles)).OfType<HostGeneration>().ToHashSet();
 
     /// <param name="node">Answers what others ask.</param>
     /// <exception cref="IOException">The port cannot be had.</exception>
-    public static MeshSystem Start(MeshSettings settings, HostGeneration life, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
+    public static MeshSystem Start(
+        MeshSettings settings, HostGeneration life, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
     {
         ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(settings.Configuration(life))
             .And(new MeshSetup(directory, log))
@@ -114,7 +116,8 @@ sealed class MeshSystem : IAsyncDisposable
     public bool Reaches(Peer peer)
     {
         var (now, address) = (cluster.State, AddressOf(peer));
-        return !links.IsLost(address) && now.Members.Any(member => member.Address.Equals(address) && HostGeneration.Of(member.Roles) == peer.HostGeneration && IsReached(member, now));
+        return !links.IsLost(address) && now.Members.Any(member =>
+            member.Address.Equals(address) && HostGeneration.Of(member.Roles) == peer.HostGeneration && IsReached(member, now));
     }
 
     /// <returns>Null when no answer came, as far as can be told.</returns>

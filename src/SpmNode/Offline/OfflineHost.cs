@@ -7,7 +7,8 @@ namespace OvirtSpm.SpmNode.Offline;
 /// <summary>A host of the pool that holds a host id for one verb, and nothing else.</summary>
 static class OfflineHost
 {
-    public static async Task<T> RunAsync<T>(IControlArea domain, OfflinePorts ports, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
+    public static async Task<T> RunAsync<T>(
+        IControlArea domain, OfflinePorts ports, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
     {
         var membership = await OfflineJoin.JoinAsync(domain, ports, new OfflineRetry(ports, stop), stop);
         using var renewing = new CancellationTokenSource();

@@ -54,7 +54,8 @@ sealed class OfflinePool : IStoragePool
     }
 
     static async Task<OfflinePool> OpenAsync(
-        IControlArea ground, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin, Func<ITerm, Membership, Task<ILeadingPool>> lead, CancellationToken stop)
+        IControlArea ground, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin,
+        Func<ITerm, Membership, Task<ILeadingPool>> lead, CancellationToken stop)
     {
         var spm = await OfflineSpm.JoinAsync(ground, ports, stop);
         var membership = spm.Membership;
@@ -93,7 +94,8 @@ sealed class OfflinePool : IStoragePool
     static LineLog Log(OfflinePorts ports) => new((_, line) => ports.Say(line));
 
     /// <summary>R23: not beside a host that has no record of ours, unless it is proven dead.</summary>
-    static async Task RefuseStrangersAsync(IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
+    static async Task RefuseStrangersAsync(
+        IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
     {
         var strange = await membership.StrangersOnDiskAsync();
         if (strange.Count == 0)

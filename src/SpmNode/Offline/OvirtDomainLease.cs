@@ -59,7 +59,8 @@ sealed class OvirtDomainLease
                 $"{what}: host id {identity.HostId} was not acquired: {joined}. Try again, or run 'spm domain check'.");
         }
         var lease = new ResourceLease(
-            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper, ports.BootClock, ports.Choice);
+            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper, ports.BootClock,
+            ports.Choice);
         var tenure = new OvirtDomainLease(domain, keeper, lease);
         try
         {

@@ -15,7 +15,8 @@ namespace OvirtSpm.SpmNode.People;
 /// <param name="others">Asks the other hosts, the SPM first, for the key; each answer as it comes.</param>
 /// <param name="names">Of this host.</param>
 sealed class AuthorityKeeper(
-    IControlArea ground, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others, Func<IReadOnlyCollection<string>> names,
+    IControlArea ground, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others,
+    Func<IReadOnlyCollection<string>> names,
     TimeProvider clock, ILogger log) : IRemoteAuth
 {
     /// <summary>While this host has no key, and while it has.</summary>

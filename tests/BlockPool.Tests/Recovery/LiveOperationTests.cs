@@ -44,7 +44,9 @@ public sealed class LiveOperationTests
 
             var chains = ((string[])["db", "log"]).Select(disk => next.Work.Chain(next.Work.Find(disk))).ToList();
             var found = string.Join(", ", chains.Select(chain => string.Join(' ', chain.Select(volume => volume.Alias))));
-            var isDecided = !dies || (operation is "stopped snapshot" or "revert" ? found == after : await new DecisionStore(next.Domain).HasAsync(Host, Operation));
+            var isDecided = !dies
+                || (operation is "stopped snapshot" or "revert" ? found == after
+                : await new DecisionStore(next.Domain).HasAsync(Host, Operation));
             Assert.True(found == (isDecided ? after : Before), $"after {writes} writes: {found}; {string.Join("; ", next.Notes)}");
             Assert.Equal(chains.Sum(chain => chain.Count), next.Work.Volumes.Count);
             Assert.All(next.Work.Volumes, volume => Assert.True(volume is { IsUsable: true, Mark: null } && volume.Tags.Parent == volume.Parent, $"after {writes} writes: {volume.Alias} {volume.Mark}"));

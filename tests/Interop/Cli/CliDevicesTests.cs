@@ -60,7 +60,8 @@ public sealed class CliDevicesTests
             using var file = File.OpenHandle(lun.Image, FileMode.Open, FileAccess.ReadWrite);
             RandomAccess.SetLength(file, gib * CliLun.Gib);
         }
-        Assert.Contains("can grow by 2 GiB", (await CliSpm.RunAsync("domain", "info", "--lun", one.Path)).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("can grow by 2 GiB", (await CliSpm.RunAsync("domain", "info", "--lun", one.Path)).Succeeded().Output,
+            StringComparison.Ordinal);
 
         var resized = (await CliSpm.RunAsync("domain", "resize-device", "--lun", one.Path, "--json")).Succeeded().Json.EnumerateArray()
             .Select(device => device.GetProperty("bytes").GetInt64() - device.GetProperty("beforeBytes").GetInt64()).ToList();

@@ -65,7 +65,9 @@ public sealed class CutNetworkTests : IAsyncLifetime
         NodeCluster.Report($"in the 78 s after that {done} of {answers.Length} extends were done");
         Assert.True(answers.Length >= 30 && done >= 0.95 * answers.Length, string.Join('\n', answers));
         var next = await LeaderAsync(asking);
-        Assert.Contains("cannot reach it over the network", (await machines[asking].TypeAsync($"spm status --url http://{AddressOf(asking)}:7400")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("cannot reach it over the network",
+            (await machines[asking].TypeAsync($"spm status --url http://{AddressOf(asking)}:7400")).Succeeded().Output,
+            StringComparison.Ordinal);
         Assert.Contains("live, unreachable",
             (await machines[asking].TypeAsync($"spm host list --url http://{AddressOf(asking)}:7400")).Succeeded().Output,
             StringComparison.Ordinal);

@@ -36,7 +36,8 @@ public sealed class NodeStorageErrorTests
         await NodeCluster.WaitAsync("the node tells that it stands", async () =>
             (await node.Client.GuestsAsync()) is [{ State: "io-error", StorageError: true, ResumeBehavior: "leave_paused", Why: { } why, Disks: [{ State: "failed" }] }]
             && why.Contains("its policy leaves it paused", StringComparison.Ordinal));
-        Assert.Contains((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("guest 'g1' is paused on a storage error: device", StringComparison.Ordinal));
+        Assert.Contains((await node.Client.StatusAsync()).Warnings, warning =>
+            warning.Contains("guest 'g1' is paused on a storage error: device", StringComparison.Ordinal));
         Assert.Contains("its policy leaves it paused", (await cluster.SpmAsync("guest", "list", "--url", node.Url)).Output,
             StringComparison.Ordinal);
         var metrics = await node.MetricsAsync();

@@ -61,7 +61,8 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
         File.Delete(qmpSocket);
         List<string> arguments =
         [
-            "-machine", "q35,accel=tcg", "-cpu", Cpu, "-m", "1024", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
+            "-machine", "q35,accel=tcg", "-cpu", Cpu, "-m", "1024", "-nodefaults", "-no-user-config", "-display", "none",
+            "-serial", "stdio",
             "-kernel", LabKernel.Image, "-initrd", run.Initramfs,
             "-append", $"console=ttyS0 quiet panic=-1 {Clock} {SameAddresses} {NoMitigations} "
                 + $"lab.name={name} lab.address={AddressOf(number)} lab.share={share}",

@@ -37,7 +37,8 @@ internal sealed class LabSystemd(LabHost host) : ILabShell
         var outcome = await RunAsync($"set -ex\n{script}", patience);
         if (outcome.ExitCode != 0)
         {
-            Assert.Fail($"{outcome.Errors}\n{(await RunAsync("journalctl --no-pager --lines 60 _TRANSPORT=stdout _TRANSPORT=journal")).Output}");
+            Assert.Fail(
+                $"{outcome.Errors}\n{(await RunAsync("journalctl --no-pager --lines 60 _TRANSPORT=stdout _TRANSPORT=journal")).Output}");
         }
         return outcome.Output;
     }

@@ -91,7 +91,8 @@ public class LeaseRepairTests
     static async Task<(PoolDomain Domain, LeaseRepair Repair)> OpenAsync(TimeProvider? clock = null)
     {
         var domain = await PoolDomain.OpenAsync(await TestDomain.LunAsync());
-        return (domain, new LeaseRepair(domain, domain.Leases, domain.SpmLeaseOffset, IControlArea.SpmResource, clock ?? new ManualClock()));
+        return (domain,
+            new LeaseRepair(domain, domain.Leases, domain.SpmLeaseOffset, IControlArea.SpmResource, clock ?? new ManualClock()));
     }
 
     static async Task DamageAsync(PoolDomain domain, long sector, int at = 10)
@@ -118,7 +119,8 @@ public class LeaseRepairTests
         var joining = keeper.JoinAsync(CancellationToken.None).AsTask();
         await PassAsync(clock, joining, 5);
         Assert.IsType<JoinOutcome.Joined>(await joining);
-        var lease = new ResourceLease(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper, clock, new TestChoice());
+        var lease = new ResourceLease(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource,
+            keeper, clock, new TestChoice());
         return await lease.AcquireAsync(new AcquireOptions(MinimumVersion: minimum), CancellationToken.None);
     }
 

@@ -88,14 +88,16 @@ public class MeshStepTests
 
         Peer Peer => new(HostGeneration, "h", HostGeneration.Host);
 
-        public void BeginAnew(HostGeneration life) => (HostGeneration, Mesh, asked, hasFounded, strayedSince) = (life, null, null, false, null);
+        public void BeginAnew(HostGeneration life) =>
+            (HostGeneration, Mesh, asked, hasFounded, strayedSince) = (life, null, null, false, null);
 
         public void Step(int second, HostGeneration? spm, List<Host> all, bool linkHolds, HashSet<HostGeneration> founders)
         {
             var leader = all.Find(host => host.HostGeneration == spm);
             strayedSince = Mesh is not null && leader is not null && leader.Mesh != Mesh ? strayedSince ?? second : null;
             switch (MeshStep.Next(new MeshLook(
-                HostGeneration, spm, leader is null || leader == this ? null : leader.Peer, Mesh is null ? MeshPlace.Outside : MeshPlace.Inside, asked, hasFounded,
+                HostGeneration, spm, leader is null || leader == this ? null : leader.Peer,
+                Mesh is null ? MeshPlace.Outside : MeshPlace.Inside, asked, hasFounded,
                 strayedSince is { } since ? TimeSpan.FromSeconds(second - since) : null)))
             {
                 case MeshStep.Found:

@@ -85,13 +85,15 @@ sealed class MeshHost : IMeshDirectory
 
     public IReadOnlyList<Peer> Others => [.. world.Hosts.Where(host => host != this).Select(host => host.Peer).OfType<Peer>()];
 
-    public Peer? Peer => Node.System is { } system && system.HostGeneration == Self ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
+    public Peer? Peer => Node.System is { } system && system.HostGeneration == Self
+        ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
 
     public Peer? Find(HostGeneration life) => world.Hosts.Select(host => host.Peer).FirstOrDefault(peer => peer?.HostGeneration == life);
 
     public Peer? At(string url) => world.Hosts.FirstOrDefault(host => host.Url == url)?.Peer;
 
-    public bool IsOver(HostGeneration life) => world.Over.ContainsKey(life) || world.Hosts.Any(host => host.Number == life.Host && host.Generation > life.Generation);
+    public bool IsOver(HostGeneration life) =>
+        world.Over.ContainsKey(life) || world.Hosts.Any(host => host.Number == life.Host && host.Generation > life.Generation);
 
     public bool Knows(string key) => world.Hosts.Any(host => host.IsKnown && host.Key.Hash == key);
 
@@ -100,5 +102,6 @@ sealed class MeshHost : IMeshDirectory
         Node.System is { Place: MeshPlace.Inside } system && others.All(other => other == this || other.Self is { } life && system.Others.TryGetValue(life, out var seen) && seen.IsReached);
 
     public string Describe() =>
-        $"{Self}: {Node.System?.Place}, members {string.Join(' ', Node.System?.Members ?? new HashSet<HostGeneration>())}, reached {Node.System?.Others.Values.Count(seen => seen.IsReached)}\n  {string.Join("\n  ", Log)}";
+        $"{Self}: {Node.System?.Place}, members {string.Join(' ', Node.System?.Members ?? new HashSet<HostGeneration>())}, "
+        + $"reached {Node.System?.Others.Values.Count(seen => seen.IsReached)}\n  {string.Join("\n  ", Log)}";
 }

@@ -52,7 +52,9 @@ sealed class TestPeople : IRemoteAuth, IAsyncDisposable
         var (authority, grants) = (Authority.Create(term.Domain.Superblock.Pool), new GrantChanges(term.Domain, term.Term.Fence, clock ?? TimeProvider.System));
         await grants.SetAuthorityAsync(authority.Certificate, null);
         var people = new TestPeople(term, authority, grants, clock ?? TimeProvider.System);
-        people.served = await ServedNode.StartAsync(people.Node, new ApiDoors(callers ?? new Strangers(), members: new ScriptedMembers(people.key), people: people, audit: line =>
+        people.served = await ServedNode.StartAsync(people.Node, new ApiDoors(
+            callers ?? new Strangers(), members: new ScriptedMembers(people.key),
+            auth: people, audit: line =>
         {
             lock (people.Audited)
             {

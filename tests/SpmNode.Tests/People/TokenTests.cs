@@ -64,7 +64,8 @@ public sealed class TokenTests
         // On the own machine a node knows its users without one, too.
         await using (var here = TokenClient.Of(strangers.Url, token, null, null, isStrange: false, "x"))
         {
-            Assert.Contains("a program on another machine may not access", (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
+            Assert.Contains("a program on another machine may not access",
+                (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         }
         Assert.Equal(RefusalCode.Invalid, Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isStrange: false, "x")).Code);
     }

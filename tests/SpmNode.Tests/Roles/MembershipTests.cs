@@ -190,7 +190,8 @@ public sealed class MembershipTests
         await member.WishAsync(new HostPreferences(0, Maintenance: true));
         var domain = await PoolDomain.OpenAsync(lun);
         var forgotten = new ResourceLease(
-            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, member.Keeper!, clock, new TestChoice());
+            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, member.Keeper!, clock,
+            new TestChoice());
         Assert.IsType<AcquireOutcome.Acquired>(await DriveAsync(forgotten.AcquireAsync(new AcquireOptions(), CancellationToken.None).AsTask()));
         Assert.False((await member.SpmLease!.PeekAsync()).IsFree);
         using var stop = new CancellationTokenSource();
