@@ -42,11 +42,7 @@ abstract record ImageOrigin
         {
             var chain = Readable(work.Find(below), "cannot be a parent", work);
             var parent = chain[0];
-            if (chain.Count >= ImageChain.LongestChain)
-            {
-                throw Refusal.Conflict($"volume {parent.Name} cannot be a parent: its chain has {chain.Count} volumes, "
-                    + "which is the maximum. Delete some snapshots.");
-            }
+            ImageWork.RefuseLongest(chain, "cannot be a parent");
             if (request.Format != "cow")
             {
                 throw Refusal.Invalid("a volume with a parent must have the format 'cow': raw cannot store only the differences.");

@@ -144,6 +144,17 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
         ? throw Refusal.Conflict($"volume {volume.Name} {what}: {why}.")
         : volume;
 
+    /// <param name="chain">Top first.</param>
+    /// <exception cref="Refusal">No further layer fits on it.</exception>
+    public static void RefuseLongest(IReadOnlyList<VolumeInfo> chain, string what)
+    {
+        if (chain.Count >= ImageChain.LongestChain)
+        {
+            throw Refusal.Conflict(
+                $"volume {chain[0].Name} {what}: its chain has {chain.Count} volumes, which is the maximum. Delete some snapshots.");
+        }
+    }
+
     public static VolumeInfo Cow(VolumeInfo volume, string what) => volume.Slot is { Format: VolumeFormat.Cow }
         ? volume
         : throw Refusal.Conflict($"volume {volume.Name} {what}: it is raw, and a raw volume always occupies its full virtual size.");

@@ -67,11 +67,7 @@ static class SnapshotList
             throw Refusal.Conflict(
                 $"disk '{disk.Alias ?? disk.Name}' already has a snapshot '{name}'. Choose another name, or delete that snapshot.");
         }
-        if (chain.Count >= ImageChain.LongestChain)
-        {
-            throw Refusal.Conflict(
-                $"volume {disk.Name} {What}: its chain has {chain.Count} volumes, which is the maximum. Delete some snapshots.");
-        }
+        ImageWork.RefuseLongest(chain, What);
         // The longest that it will say: as a snapshot that is being merged.
         ImageWork.RefuseOverfull(disk, What, slot => new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, disk.Name).On(
             slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }).Longest());

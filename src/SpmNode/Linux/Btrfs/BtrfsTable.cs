@@ -50,9 +50,14 @@ sealed class BtrfsTable(BtrfsPlaces places, string boot)
             try
             {
                 var disk = places.PathOf(entry.Notes);
-                // QEMU can grow the file, as for 'virsh blockresize': a copy of the recorded size would lack its end.
-                volume = volume with { Notes = entry.Notes with { SizeBytes = Math.Max(entry.Notes.SizeBytes, LengthOf(disk)) } };
-                volume = volume with { AllocatedBytes = AllocatedBytes(disk), OwnBytes = withOwn ? FileExtents.Read(disk).Where(extent => !extent.IsShared).Sum(extent => extent.Length) : null };
+                var status = StatusOf(disk);
+                volume = volume with
+                {
+                    // QEMU can grow the file, as for 'virsh blockresize': a copy of the recorded size would lack its end.
+                    Notes = entry.Notes with { SizeBytes = Math.Max(entry.Notes.SizeBytes, (long)status.Size) },
+                    AllocatedBytes = (long)status.Blocks * 512,
+                    OwnBytes = withOwn ? FileExtents.Read(disk).Where(extent => !extent.IsShared).Sum(extent => extent.Length) : null,
+                };
             }
             catch (IOException gone)
             {
@@ -81,18 +86,17 @@ sealed class BtrfsTable(BtrfsPlaces places, string boot)
             ?? (entry.Notes.IsTemplate && !BtrfsCalls.IsReadOnly(place) ? "the template is writable" : null)
             ?? (entry.Notes.Content == VolumeContent.Tree ? Directory.Exists(disk) ? null : $"{disk} does not exist"
                 : !File.Exists(disk) ? $"{disk} does not exist"
-                : LengthOf(disk) < entry.Notes.SizeBytes ? $"its file has {LengthOf(disk)} bytes, not {entry.Notes.SizeBytes}"
+                : new FileInfo(disk).Length is var length && length < entry.Notes.SizeBytes
+                    ? $"its file has {length} bytes, not {entry.Notes.SizeBytes}"
                 : BtrfsCalls.IsWrittenInPlace(disk) ? null
                     : "its file is copy-on-write, so it has checksums that guest writes can invalidate");
         return new Finding(problem is null, "volume", problem is null ? entry.Notes.Name : $"{entry.Notes.Name}: {problem}");
     }
 
-    static long LengthOf(string path) => new FileInfo(path) is { Exists: true } file ? file.Length : 0;
-
-    static unsafe long AllocatedBytes(string path)
+    static unsafe FileStatus StatusOf(string path)
     {
         FileStatus status;
-        return Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW, Libc.STATX_BASIC_STATS, &status) == 0 ? (long)status.Blocks * 512
+        return Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW, Libc.STATX_BASIC_STATS, &status) == 0 ? status
             : throw new IOException($"{path}: {Errno.Text(Marshal.GetLastPInvokeError())}.");
     }
 
