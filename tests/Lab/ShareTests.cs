@@ -53,12 +53,16 @@ public class ShareTests(SharedShare shared, ITestOutputHelper output)
         await share.Clients[0].DoAsync($"qemu-img create -q -f qcow2 {image} 64M");
         var writer = await LabWriter.StartAsync(share.Clients[0], image);
         await share.StopServerAsync();
+        // The host reconnects late, as a busy one does: the grace period, not the lease time, limits the reclaim of its locks.
+        await share.Clients[0].CutAsync();
         await share.StartServerAsync();
+        await Task.Delay(LabShare.LeaseTime * 1.2);
+        await share.Clients[0].JoinAsync();
         var started = Stopwatch.StartNew();
         await writer.WritesOnAsync();
         var waited = started.Elapsed;
         // It has got its locks back.
         Assert.Contains("Failed to get", (await share.Clients[1].RunAsync($"qemu-io --image-opts {LabWriter.Options(image)} -c 'write 0 4k'")).Errors);
-        output.WriteLine($"figure: {await writer.VerifyAsync()} writes, none failed; they went on {waited.TotalSeconds:0.0} s after the server's restart");
+        output.WriteLine($"figure: {await writer.VerifyAsync()} writes, none failed; they went on {waited.TotalSeconds:0.0} s after the host was back");
     });
 }

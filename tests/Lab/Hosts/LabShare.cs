@@ -9,9 +9,12 @@ namespace OvirtSpm.Lab.Hosts;
 /// </remarks>
 internal sealed class LabShare : IAsyncDisposable
 {
-    /// <summary>How long the server keeps the locks of a client that it does not hear of, and how long after its start it waits for what was locked before.</summary>
+    /// <summary>How long the server keeps the locks of a client that it does not hear from.</summary>
     /// <remarks>Usually 90 s. Less than 10 s the server does not take.</remarks>
     public static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>The usual limit for reclaiming locks after a restart. The grace period ends once every client has done so.</summary>
+    private const int GraceSeconds = 90;
 
     /// <summary>What it exports, as the server itself sees it.</summary>
     public const string Exported = "/srv/share";
@@ -75,7 +78,7 @@ internal sealed class LabShare : IAsyncDisposable
         touch /var/lib/nfs/etab /var/lib/nfs/rmtab
         exportfs -a
         echo {LeaseTime.TotalSeconds} >/proc/fs/nfsd/nfsv4leasetime
-        echo {LeaseTime.TotalSeconds} >/proc/fs/nfsd/nfsv4gracetime
+        echo {GraceSeconds} >/proc/fs/nfsd/nfsv4gracetime
         # It remembers over a restart who had locks.
         nfsdcld
         {Serve}

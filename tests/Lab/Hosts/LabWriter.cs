@@ -49,7 +49,11 @@ internal sealed class LabWriter
     public async Task WritesOnAsync()
     {
         var before = Written.Count;
-        await LabWait.UntilAsync(LabWait.Patience, () => $"QEMU writes: {before} so far; {Said}", () => Task.FromResult(Written.Count > before + 1));
+        await LabWait.UntilAsync(LabWait.Patience, () => $"QEMU writes: {before} so far; {Said}", () =>
+        {
+            Assert.DoesNotContain("write failed", Said);
+            return Task.FromResult(Written.Count > before + 1);
+        });
     }
 
     /// <summary>Waits until a write was refused.</summary>
