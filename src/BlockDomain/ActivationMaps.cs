@@ -1,5 +1,6 @@
 using System.Buffers;
 using OvirtSpm.CommonPool;
+using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes;
 using OvirtSpm.Volumes.SpmVolume;
@@ -80,15 +81,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         return table;
     }
 
-    public Task<HostActivations> ReadOwnAsync() => ReadAsync(domain, hostId);
-
-    public static async Task<HostActivations> ReadAsync(IControlArea domain, int hostId)
-    {
-        var place = HostActivations.Place(domain.Layout, hostId);
-        var bytes = new byte[place.SizeBytes];
-        await domain.Spm.ReadAsync(place.OffsetBytes, bytes);
-        return HostActivations.Read(domain.Layout, domain.Superblock.Pool, hostId, bytes);
-    }
+    public Task<HostActivations> ReadOwnAsync() => StoredActivations.ReadAsync(domain, hostId);
 
     /// <summary>Says on the LUN what this host may do with a volume; durable on return.</summary>
     /// <exception cref="Refusal">R11: the entries are another machine's, or the map cannot be believed.</exception>

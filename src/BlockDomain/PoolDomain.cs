@@ -1,5 +1,6 @@
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Devices;
+using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 using OvirtSpm.LvmMetadata.Model;
@@ -24,6 +25,9 @@ sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
         Spm = Window(SpecialVolumes.Spm);
         SpmOffset = OffsetOf(SpecialVolumes.Spm);
     }
+
+    Task IControlArea.AdoptActivationsAsync(Membership membership) =>
+        new ActivationMaps(this, membership.Identity.HostId, membership.Identity.MapOwner).AdoptAsync(membership.Generation);
 
     /// <summary>Opened from a kept text, because no copy on the LUN can be read.</summary>
     public bool IsMetadataLost { get; private init; }

@@ -39,7 +39,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
         }
     }
 
-    Task<HostActivations> ReadMapAsync(KnownHost host) => ActivationMaps.ReadAsync(term.Domain, host.Id);
+    Task<HostActivations> ReadMapAsync(KnownHost host) => StoredActivations.ReadAsync(term.Domain, host.Id);
 
     async Task<ConfirmDeadReply> ClearAsync(KnownHost host)
     {

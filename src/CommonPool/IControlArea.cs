@@ -65,6 +65,9 @@ interface IControlArea : IHostIds, IDisposable
     /// without a pause leave no such moment.</summary>
     Task WhenAllWritesReturnedAsync();
 
+    /// <summary>Takes over what a killed command of this machine left in the activation map of its host id.</summary>
+    Task AdoptActivationsAsync(Membership membership) => Task.CompletedTask;
+
     /// <summary>R19: the timeouts as they stand on the storage now.</summary>
     /// <returns>Null when they are lost there: nobody else can come with others.</returns>
     /// <exception cref="Refusal">They cannot be read.</exception>

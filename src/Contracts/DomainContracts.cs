@@ -34,7 +34,12 @@ public sealed record DomainDeviceReply(string Path, long Bytes, bool Seen = true
 public sealed record CheckReport(bool Ok, IReadOnlyList<Finding> Findings);
 
 /// <param name="Place">What was looked at: <c>metadata</c>, <c>leases</c>, <c>volume</c> …</param>
-public sealed record Finding(bool Ok, string Place, string Text);
+public sealed record Finding(bool Ok, string Place, string Text)
+{
+    public static Finding Fine(string place, string text) => new(true, place, text);
+
+    public static Finding Wrong(string place, string text) => new(false, place, text);
+}
 
 /// <summary>Domains that one host has on its own disks.</summary>
 static class LocalDomain

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OvirtSpm.CommonPool;
 using OvirtSpm.Contracts;
 using OvirtSpm.Volumes.Files;
 using OvirtSpm.Volumes.Volume;
@@ -73,16 +74,9 @@ sealed class FileTable
         }
         // Whoever has neither this alias nor this beginning is no candidate.
         var namesakes = Called(name).Select(volume => volume.Uuid).ToHashSet();
-        return Find(reference, All.Where(volume => namesakes.Contains(volume.Uuid) || volume.Name.StartsWith(name, StringComparison.OrdinalIgnoreCase)));
+        return VolumeLookup.Find(reference, All.Where(volume =>
+            namesakes.Contains(volume.Uuid) || volume.Name.StartsWith(name, StringComparison.OrdinalIgnoreCase)));
     }
-
-    public static VolumeInfo Find(string reference, IEnumerable<VolumeInfo> volumes) => VolumeReference.Resolve(reference, volumes) switch
-    {
-        VolumeResolution.Found found => found.Volume,
-        VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),
-        VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + "."),
-        _ => throw new InvalidOperationException("a closed set of resolutions"),
-    };
 
     /// <summary>Everything with this alias.</summary>
     public IReadOnlyList<VolumeInfo> Called(string alias)

@@ -28,7 +28,7 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
     }
 
     /// <exception cref="Refusal">Unknown or ambiguous.</exception>
-    public VolumeInfo Find(string reference) => FileTable.Find(reference, volumes);
+    public VolumeInfo Find(string reference) => VolumeLookup.Find(reference, volumes);
 
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
         volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : volume.AllocatedBytes, activeOn);

@@ -47,14 +47,11 @@ static class LocalDescription
     };
 
     /// <exception cref="Refusal">Unknown or ambiguous.</exception>
-    public static StoredVolume Find(string reference, IReadOnlyList<StoredVolume> volumes, Guid domain) =>
-        VolumeReference.Resolve(reference, volumes.Select(volume => InfoOf(volume, domain))) switch
-        {
-            VolumeResolution.Found found => volumes.First(volume => volume.Uuid == found.Volume.Uuid),
-            VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),
-            VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + "."),
-            _ => throw new InvalidOperationException("a closed set of resolutions"),
-        };
+    public static StoredVolume Find(string reference, IReadOnlyList<StoredVolume> volumes, Guid domain)
+    {
+        var found = VolumeLookup.Find(reference, volumes.Select(volume => InfoOf(volume, domain)));
+        return volumes.First(volume => volume.Uuid == found.Uuid);
+    }
 
     /// <summary>As <see cref="Find"/>, but of templates with one name it is the newest: that is how an image is updated.</summary>
     public static StoredVolume FindNewest(string reference, IReadOnlyList<StoredVolume> volumes, Guid domain) =>

@@ -8,6 +8,7 @@ using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Offline;
 using OvirtSpm.SpmNode.Qemu;
 using OvirtSpm.Tests.Doubles;
+using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.FilePool.Tests;
 
@@ -56,7 +57,7 @@ public sealed class OvirtDomainTests
         var ports = new OfflinePorts(
             ThisHost.BootClock, ThisHost.BootClock, TestShare.Choice(), id => new HostIdentity(id, $"verb{id}", "offline", machine, BootId.Read(), "", "test"),
             space => new QemuImager(space, new UnixVolumeServer(), Path.GetTempPath(), ThisHost.BootClock), _ => { });
-        await using var pool = await OfflinePool.OpenAsync(new LinuxShare(share.Path), ports, wait: false, CancellationToken.None);
+        await using var pool = await OfflineShare.LeadAsync(new LinuxShare(share.Path), ports, wait: false, CancellationToken.None);
         await pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1 << 20, "cow", "made by a verb"));
 
         var (dumped, ids) = await SanlockTool.DirectAsync("dump", share.At("dom_md/ids"));

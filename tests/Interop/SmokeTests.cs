@@ -58,7 +58,7 @@ public sealed class SmokeTests
 
     static async Task CreateThinVolumeAsync(string lun, Guid volume)
     {
-        var ports = LunAccess.OfflinePorts() with { Imager = space => new RecordedImager(space) };
+        var ports = CommandPorts.Offline() with { Imager = space => new RecordedImager(space) };
         await using var pool = new OfflineStoragePool(LunAccess.OpenLun(lun, readOnly: false), ports, wait: false);
         await pool.AskAsync(new CreateVolumeRequest($"{volume}", null, 1024 * Mib, "cow", "disk"));
     }

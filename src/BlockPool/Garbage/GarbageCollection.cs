@@ -131,7 +131,7 @@ sealed class GarbageCollection(
     /// <remarks>No node has one of these host ids: a node's entries are what its next life serves again, and stay.</remarks>
     async Task<string?> ClearEntriesAsync(int host)
     {
-        var map = await ActivationMaps.ReadAsync(term.Domain, host);
+        var map = await StoredActivations.ReadAsync(term.Domain, host);
         var self = membership.Identity.MapOwner;
         if (host == membership.Identity.HostId || membership.Keeper?.Hosts.Find(host) is not { State: HostState.Free or HostState.Dead } view)
         {
@@ -150,7 +150,7 @@ sealed class GarbageCollection(
         try
         {
             // Read again under the lock.
-            map = await ActivationMaps.ReadAsync(term.Domain, host);
+            map = await StoredActivations.ReadAsync(term.Domain, host);
             foreach (var (part, at) in map.Parts.Select((part, at) => (part, at)).Where(p => p.part.Sector is not { IsIdle: true }).ToList())
             {
                 if (part.Sector is null || part.Sector.Owner.MachineId != self.MachineId || !await membership.IsStillAsync(view))

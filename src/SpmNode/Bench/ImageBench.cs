@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Mesh;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.SpmNode.Bench;
@@ -45,7 +47,7 @@ static class ImageBench
 
     static async Task<ImageEnd> EndAsync(string path)
     {
-        using var image = LunAccess.OpenImage(path);
+        using var image = ImageFile.Open(path);
         return await Qcow2End.FindAsync(image);
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -19,9 +20,9 @@ static class AccessVerbs
     static Command List()
     {
         var command = new Command("list", "List the access tokens and when they expire.") { lun, url, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
             var access = await pool.AskAsync(new ListGrantsRequest());
             if (parsed.GetValue(json))
             {
@@ -50,14 +51,14 @@ static class AccessVerbs
         };
         var command = new Command("add", "Create an access token. The token is shown only once.")
             { name, role, lasts, lun, url, wait, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var secret = AccessToken.NewSecret();
             var given = parsed.GetValue(lasts);
             var ends = given is null ? (DateTimeOffset?)null
                 : DateTimeOffset.UtcNow + (TypedSpan.Parse(given) ?? throw Refusal.Invalid(
                     $"'{given}' is not a duration: expected 90m (minutes), 12h, 90d or 8w."));
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
             var grant = await pool.AskAsync(new AddGrantRequest(parsed.GetValue(name)!, parsed.GetValue(role)!, AccessToken.HashOf(secret), ends));
             var token = new AccessToken(grant.Pin!, grant.Number, secret).Reveal();
             if (parsed.GetValue(json))
@@ -79,9 +80,9 @@ static class AccessVerbs
     {
         var command = new Command("remove", "Revoke an access token. Takes effect on every host within seconds.")
             { name, lun, url, wait, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
             var gone = await pool.AskAsync(new RemoveGrantRequest(parsed.GetValue(name)!));
             if (parsed.GetValue(json))
             {
@@ -103,7 +104,7 @@ static class AccessVerbs
         };
         var command = new Command("ca", "Print the pool's CA certificate, with which browsers, curl and Prometheus can verify every host.")
             { renew, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));
             var authority = parsed.GetValue(renew) ? await node.RenewAuthorityAsync() : await node.AskAsync(new AuthorityRequest());

@@ -42,16 +42,11 @@ static class ActivationVerbs
         {
             reference, readOnly, exclusive, print, device, domain, on, url, json,
         };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             if (parsed.GetValue(domain) is { } place)
             {
-                var own = await LocalAccess.At(place, NeedsNode).ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
-                if (!own.ReadOnly && place.StartsWith(DomainPlace.VolumeGroup, StringComparison.Ordinal))
-                {
-                    await Console.Error.WriteLineAsync($"spm: the thin pool of {place} grows only while a node is running. Without one, a "
-                        + $"guest that fills it blocks for a minute, and then its writes fail. Start a node: 'spm node --domain {place}'.");
-                }
+                var own = await StorageKinds.Local(place, NeedsNode).ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
                 return Tell(parsed, own, parsed.GetValue(print));
             }
             await using var node = await NodeAt(parsed);
@@ -70,7 +65,7 @@ static class ActivationVerbs
     {
         var command = new Command("check", "Check whether a guest on the node's host could open a volume and its backing chain. "
             + "Writes nothing.") { reference, on, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await NodeAt(parsed);
             return Output.Report(await node.AskAsync(new CheckVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json));
@@ -84,7 +79,7 @@ static class ActivationVerbs
         var print = Print();
         var command = new Command("handover", "Deactivate a volume on one host and activate it on another, "
             + "after checking that the destination can open it.") { reference, on, to, print, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var volume = parsed.GetValue(reference)!;
             await using var source = await NodeAt(parsed);
@@ -142,17 +137,17 @@ static class ActivationVerbs
         };
         var command = new Command("deactivate", "Deactivate a volume that 'spm volume activate' activated.")
             { reference, force, domain, on, url, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             if (parsed.GetValue(force))
             {
                 await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => parsed.GetValue(domain) is { } local
-                    ? LunAccess.OpenReader(local) : CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20)));
+                    ? StorageKinds.Find(local).OpenReader() : CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20)));
             }
             if (parsed.GetValue(domain) is { } place)
             {
                 VolumeOutput.PrintOne(
-                    await LocalAccess.At(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop),
+                    await StorageKinds.Local(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop),
                     parsed.GetValue(json));
                 return 0;
             }

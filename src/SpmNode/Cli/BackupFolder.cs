@@ -2,6 +2,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Backups;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Foreign;
 
@@ -86,7 +87,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
     async Task CopyStoppedAsync(string url, IProgress<double> progress, CancellationToken stop)
     {
         await using var node = TokenClient.OfUser(url);
-        await using var transfer = LunAccess.OpenRemoteTransfer(url);
+        await using var transfer = CommandPorts.OpenRemoteTransfer(url);
         foreach (var disk in work.Disks!)
         {
             var volume = await node.AskAsync(new GetVolumeRequest(disk));

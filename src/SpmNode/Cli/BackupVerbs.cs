@@ -5,6 +5,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Backups;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Foreign;
 using OvirtSpm.Volumes.Sizes;
@@ -40,7 +41,7 @@ static class BackupVerbs
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of the disks of a running guest.")
             { disks, guest, to, serve, checkpoint, since, quiesce, socket, on, url, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.NameOfNow(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
             {
@@ -90,16 +91,17 @@ static class BackupVerbs
         var (become, lun, sectorSize, wait) = (VolumeVerbs.FormatOption("--as"), CommonOptions.Lun(), CommonOptions.SectorSize(), CommonOptions.Wait());
         var command = new Command("restore", "Create a volume from a backup on this host.")
             { backups, disk, alias, become, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
-            var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), LunAccess.OpenImage, stop);
+            var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), ImageFile.Open, stop);
             using var content = new LayeredDisk();
             foreach (var (file, _) in set)
             {
-                await content.AddAsync(file, LunAccess.OpenImage(file));
+                await content.AddAsync(file, ImageFile.Open(file));
             }
             var (path, address) = CommonOptions.Target(parsed, lun, url);
-            await using var pool = path is null ? LunAccess.OpenRemoteTransfer(address!) : LunAccess.OpenOfflineTransfer(path, parsed.GetValue(wait), parsed.GetValue(sectorSize));
+            await using var pool = path is null ? CommandPorts.OpenRemoteTransfer(address!)
+                : StorageKinds.Find(path, parsed.GetValue(sectorSize)).OpenTransfer(parsed.GetValue(wait));
             var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, parsed.GetValue(become)!, parsed.GetValue(alias), Request: new RequestIds(0, Guid.NewGuid()).Next());
             var source = new ImageSource(set[^1].File, DiskFormat.Raw, content, content.SizeBytes);
             var volume = await TerminalProgress.RunAsync("restoring", parsed.GetValue(json), progress => pool.ImportAsync(request, source, progress, stop));

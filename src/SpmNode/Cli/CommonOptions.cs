@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -59,15 +60,6 @@ static class CommonOptions
     /// <summary>Where a verb works: on the domain itself where --domain names one, else through a node.</summary>
     public static (string? Lun, string? Url) Target(ParseResult parsed, Option<string> lun, Option<string> url) =>
         parsed.GetValue(lun) is { } path ? (path, null) : (null, UrlOf(parsed, url));
-
-    /// <param name="target">As <see cref="Target"/> found it.</param>
-    /// <param name="wait">Of a request that changes the pool; null for one that only reads.</param>
-    /// <param name="devices">Where else than at their paths the domain's other LUNs are.</param>
-    public static IStoragePool OpenPool(
-        ParseResult parsed, (string? Lun, string? Url) target, Option<int?> sectorSize, Option<bool>? wait = null, IReadOnlyList<string>? devices = null) =>
-        target.Lun is not { } lun ? TokenClient.OfUser(target.Url!)
-        : wait is null ? LunAccess.OpenReader(lun, parsed.GetValue(sectorSize), devices)
-        : LunAccess.OpenOfflinePool(lun, parsed.GetValue(wait), parsed.GetValue(sectorSize), devices);
 
     /// <param name="limit">The longest that an answer may take.</param>
     public static NodeClient NodeAt(ParseResult parsed, Option<string> url, TimeSpan? limit = null) => TokenClient.OfUser(UrlOf(parsed, url), limit);

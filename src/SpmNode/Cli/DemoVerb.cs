@@ -37,7 +37,7 @@ static class DemoVerb
         {
             hosts, seconds, kind, lun, keep, json,
         };
-        verb.SetAction((parsed, stop) => SpmCommand.GuardAsync(() =>
+        verb.SetAction((parsed, stop) => Failures.GuardAsync(() =>
         {
             var options = new DemoOptions(
                 parsed.GetValue(hosts), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(lun), parsed.GetValue(keep), parsed.GetValue(json))

@@ -22,7 +22,7 @@ static class DiskBenchVerb
         var json = CommonOptions.Json();
         var command = new Command("disk", "Measure a guest's disk with fio, compared with the bare file, qemu-nbd and nbdkit.")
             { seconds, rounds, guests, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var (time, asJson) = (parsed.GetValue(seconds), parsed.GetValue(json));
             if (time is < 1 or > 86400 || parsed.GetValue(rounds) is < 1 or > 99 || parsed.GetValue(guests) is < 1 or > 256)

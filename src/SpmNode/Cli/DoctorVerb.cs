@@ -17,21 +17,21 @@ static class DoctorVerb
         var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("doctor", "Check this host's settings, LUN, paths, watchdog, lvm2 and clock, and the other hosts, and "
             + "suggest fixes. Writes nothing.") { config, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var findings = new List<Finding>();
             await using var node = CommonOptions.NodeAt(parsed, url, Patience);
             try
             {
-                findings.AddRange(await MachineCheck.RunAsync(NodeSettings.Read(parsed, parsed.GetValue(config))));
+                findings.AddRange(await MachineCheck.RunAsync(NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find));
             }
             catch (Refusal wrong)
             {
                 findings.Add(File.Exists(parsed.GetValue(config) ?? NodeSettings.DefaultFile)
-                    ? MachineCheck.Wrong("settings", wrong.Message)
+                    ? Finding.Wrong("settings", wrong.Message)
                     : parsed.GetValue(config) is null && await AnswersAsync(node)
                     ? new Finding(true, "settings", "no configuration file, so only the running node is checked, not this host")
-                    : MachineCheck.Wrong("settings",
+                    : Finding.Wrong("settings",
                         "this host is not configured. 'spm init' creates a pool, 'spm join' adds this host to one"));
             }
             // The node warns of some of it, too.

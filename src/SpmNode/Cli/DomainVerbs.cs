@@ -20,7 +20,8 @@ static class DomainVerbs
 
     public static Command Create() => new("domain", "Storage domains")
     {
-        DomainCreateVerb.Create(json), AddDevice(), ResizeDeviceVerb.Create(), Info(), SpaceVerb.Create(), GuardVerb.Create(), Check(), GarbageVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
+        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"), Info(), SpaceVerb.Create(),
+        GuardVerb.Create(), Check(), GarbageVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
     };
 
     static Command AddDevice()
@@ -31,16 +32,16 @@ static class DomainVerbs
         };
         var (where, url, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.Wait());
         var command = new Command("add-device", "Add an empty LUN to a domain.") { path, where, url, wait, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var target = CommonOptions.Target(parsed, where, url);
             if (target.Lun is { } place)
             {
-                LunAccess.RefuseDirectory(place,
+                DomainAddress.RefuseDirectory(place,
                     "has no devices of its own: grow the file system (on the server, if it is a network file system)");
             }
-            var device = LunAccess.NameOf(parsed.GetValue(path)!);
-            await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, wait, [device]);
+            var device = DomainAddress.FullName(parsed.GetValue(path)!);
+            await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait, [device]);
             var reply = await pool.AskAsync(new AddDeviceRequest(device));
             if (parsed.GetValue(json))
             {
@@ -61,7 +62,7 @@ static class DomainVerbs
         var (where, url) = (CommonOptions.Lun(), CommonOptions.Url());
         var command = new Command("info", "Show a domain's space, timeouts and location. With --domain, reads the storage directly, "
             + "even while nodes are running.") { where, url, devices, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var pool = Reader(parsed, where, url);
             Print(parsed, await pool.AskAsync(new GetDomainRequest()));
@@ -75,7 +76,7 @@ static class DomainVerbs
         var (where, url) = (CommonOptions.Lun(), CommonOptions.Url());
         var command = new Command("check", "Check a domain for damage. Writes nothing. With --domain, reads the storage directly, "
             + "even while nodes are running.") { where, url, devices, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var pool = Reader(parsed, where, url);
             return Output.Report(await pool.AskAsync(new CheckDomainRequest()), parsed.GetValue(json));
@@ -84,7 +85,7 @@ static class DomainVerbs
     }
 
     static IStoragePool Reader(ParseResult parsed, Option<string> where, Option<string> url) =>
-        CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, where, url), sectorSize, devices: parsed.GetValue(devices));
+        StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, where, url), sectorSize, devices: parsed.GetValue(devices));
 
     static Command Remove()
     {
@@ -92,27 +93,17 @@ static class DomainVerbs
         var yes = new Option<bool>("--yes") { Description = "required, because all volumes of the domain are destroyed" };
         var command = new Command("remove", "Remove a domain and all its volumes. Refused while a host uses it.")
             { lun, devices, sectorSize, yes, wait };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
-            if (await LunAccess.FinishRemovalAsync(parsed.GetValue(lun)!))
+            var address = new DomainAddress(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), parsed.GetValue(devices));
+            foreach (var kind in StorageKinds.All)
             {
-                return 0;
-            }
-            if (LunAccess.DirectoryOf(parsed.GetValue(lun)!) is { } directory)
-            {
-                await LunAccess.RemoveDirectoryAsync(directory, parsed.GetValue(yes), parsed.GetValue(wait), stop);
-                return 0;
-            }
-            if (DomainPlace.Of(parsed.GetValue(lun)!) is DomainPlace.Local own)
-            {
-                if (await LocalAccess.RemoveAsync(own, parsed.GetValue(yes), stop) is { } stays)
+                if (await kind.FinishRemovalAsync(address))
                 {
-                    await Console.Error.WriteLineAsync($"spm: {stays}");
+                    return 0;
                 }
-                return 0;
             }
-            using var device = LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices));
-            foreach (var left in await new DomainRemoval(device, ThisHost.BootClock).RemoveAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop))
+            foreach (var left in await StorageKinds.Find(address).RemoveAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop))
             {
                 await Console.Error.WriteLineAsync($"spm: {left}");
             }

@@ -31,10 +31,10 @@ static class EventsVerb
         {
             since, kind, limit, follow, lun, url, sectorSize, json,
         };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var asked = new EventsRequest(Since: Since(parsed.GetValue(since)), Kind: Kind(parsed.GetValue(kind)), Limit: parsed.GetValue(limit));
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
             var events = await pool.AskAsync(asked, stop: stop);
             if (!parsed.GetValue(follow))
             {

@@ -1,4 +1,5 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -19,6 +20,35 @@ static class Failures
 
     /// <summary>Follows the tasks of one command: several may run in one process.</summary>
     static readonly AsyncLocal<Mode?> current = new();
+
+    /// <summary>Runs a verb; a refusal becomes one clear line and exit code 1.</summary>
+    public static async Task<int> GuardAsync(Func<Task<int>> verb)
+    {
+        try
+        {
+            return await verb();
+        }
+        catch (Refusal refusal)
+        {
+            return Tell(refusal.Message, refusal.Code.ToString(), refusal.Reason);
+        }
+        catch (OperationCanceledException stopped)
+        {
+            return Tell(stopped is WorkCancelledException ? stopped.Message : "stopped.", Stopped);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            return Tell(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message, nameof(RefusalCode.Unavailable));
+        }
+        catch (Exception broken) when (Environment.GetEnvironmentVariable("SPM_TRACE") is null)
+        {
+            // A broken invariant ends the verb here and now; a person gets a sentence, a developer the trace when asked for.
+            return Tell(
+                $"internal error (a bug in this program): {broken.GetType().Name}: {broken.Message} Nothing more will be written. "
+                + "Run the command again with SPM_TRACE=1 and report the output.",
+                Defect);
+        }
+    }
 
     /// <summary>Starts a command.</summary>
     public static void Begin(bool json) => current.Value = new Mode(json);

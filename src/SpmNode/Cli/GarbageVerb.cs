@@ -17,10 +17,10 @@ static class GarbageVerb
         {
             lun, url, sectorSize, json, wait, yes,
         };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var collect = parsed.GetValue(yes);
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, collect ? wait : null);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, collect ? wait : null);
             return Print(await pool.AskAsync(new GarbageRequest(collect)), collect, parsed.GetValue(json));
         }));
         return command;

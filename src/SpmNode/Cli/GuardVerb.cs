@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -23,14 +24,14 @@ static class GuardVerb
         {
             command.Add(wait);
         }
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             if (target.Lun is { } place)
             {
-                LunAccess.RefuseDirectory(place, "has no volume group that lvm2 could change, so there is nothing to guard");
+                DomainAddress.RefuseDirectory(place, "has no volume group that lvm2 could change, so there is nothing to guard");
             }
-            await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, on is null ? null : wait);
+            await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, on is null ? null : wait);
             var guard = await pool.AskAsync(new GuardRequest(on));
             if (parsed.GetValue(json))
             {

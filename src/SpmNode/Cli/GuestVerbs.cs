@@ -41,7 +41,7 @@ static class GuestVerbs
         {
             qmp, name, agent, behavior, killAfter, on, url, json,
         };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
             Print(parsed, [await node.WatchGuestAsync(new WatchGuestRequest(
@@ -54,7 +54,7 @@ static class GuestVerbs
     static Command List()
     {
         var command = new Command("list", "List the guests that a node watches.") { on, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
             Print(parsed, await node.GuestsAsync());
@@ -68,7 +68,7 @@ static class GuestVerbs
         var name = new Argument<string>("name") { Description = "as shown by 'spm guest list'" };
         var command = new Command("forget", "Stop watching a guest. Its disks are no longer extended before they fill up.")
             { name, on, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
             Print(parsed, await node.ForgetGuestAsync(parsed.GetValue(name)!));

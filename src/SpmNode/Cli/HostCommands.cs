@@ -14,12 +14,12 @@ static class HostCommands
     static readonly Argument<string> host = new("HOST") { Description = "name or host id" };
 
     public static Command Create() => new("host",
-        "Hosts of the pool") { List(), HandOver(), Prefer(), Maintenance(), ConfirmDead(), Rekey(), HostSetupVerb.Create() };
+        "Hosts of the pool") { List(), HandOver(), Prefer(), Maintenance(), ConfirmDead(), Rekey(), StorageKinds.Command("host setup") };
 
     static Command List()
     {
         var list = new Command("list", "List the hosts of the pool as a node sees them.") { url, json };
-        list.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        list.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = At(parsed);
             var hosts = await node.HostsAsync();
@@ -47,7 +47,7 @@ static class HostCommands
     {
         var to = new Option<string>("--to") { Description = "name or host id of the next SPM; by default any host that is ready" };
         var command = new Command("handover", "Hand over the SPM role gracefully; no request is lost.") { to, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = At(parsed);
             var reply = await node.HandOverAsync(new HandOverRequest(parsed.GetValue(to), null));
@@ -87,7 +87,7 @@ static class HostCommands
         var yes = new Option<string>("--yes") { Description = "the dead host's name, to confirm without a prompt" };
         var command = new Command("confirm-dead", "Confirm that a host is permanently off, "
             + "so that the volumes active on it can be deleted or used elsewhere.") { host, yes, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = At(parsed);
             var which = parsed.GetValue(host)!;
@@ -106,7 +106,7 @@ static class HostCommands
         var on = CommonOptions.On();
         var command = new Command("rekey", "Replace a host's key, e.g. if it may be compromised. Takes up to half a minute, "
             + "without interrupting service.") { on, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(2)).OnAsync(parsed.GetValue(on));
             var reply = await node.RekeyAsync();
@@ -117,7 +117,7 @@ static class HostCommands
         return command;
     }
 
-    static Task<int> WishAsync(ParseResult parsed, HostWishesRequest request) => SpmCommand.GuardAsync(async () =>
+    static Task<int> WishAsync(ParseResult parsed, HostWishesRequest request) => Failures.GuardAsync(async () =>
     {
         await using var node = At(parsed);
         var reply = await node.WishAsync(parsed.GetValue(host)!, request);

@@ -25,11 +25,11 @@ static class HostSetupVerb
         var undo = new Option<bool>("--undo") { Description = "show the removal of the lines; with --yes, remove them" };
         var command = new Command("setup", "Show the lvmlocal.conf lines that hide the pool's LUNs from this host's lvm2; "
             + "with --yes, write them.") { lun, root, sectorSize, yes, undo, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             foreach (var given in parsed.GetValue(lun)!)
             {
-                LunAccess.RefuseDirectory(given, "has no LUN that lvm2 could open: there is nothing to set up on this host");
+                DomainAddress.RefuseDirectory(given, "has no LUN that lvm2 could open: there is nothing to set up on this host");
             }
             var folder = new LvmFolder(parsed.GetValue(root)!);
             var (luns, back) = (Array.ConvertAll(parsed.GetValue(lun)!, LunAccess.PathOf), parsed.GetValue(undo));

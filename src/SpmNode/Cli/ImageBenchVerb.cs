@@ -18,7 +18,7 @@ static class ImageBenchVerb
         };
         var json = CommonOptions.Json();
         var command = new Command("image", "Compare 'spm image end' with 'qemu-img check'.") { files, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var directory = Directory.CreateTempSubdirectory("spm-bench-").FullName;
             try

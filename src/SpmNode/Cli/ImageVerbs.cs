@@ -5,6 +5,7 @@ using OvirtSpm.BlockPool;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Qcow2;
 using OvirtSpm.Volumes.Sizes;
@@ -56,7 +57,7 @@ static class ImageVerbs
         {
             optional, lun, volume, sectorSize, json,
         };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () => (parsed.GetValue(optional), parsed.GetValue(lun)) switch
+        command.SetAction(parsed => Failures.GuardAsync(async () => (parsed.GetValue(optional), parsed.GetValue(lun)) switch
         {
             ({ } path, null) => await OnImageAsync(path, async area =>
             {
@@ -111,11 +112,9 @@ static class ImageVerbs
 
     static async Task<int> EndsAsync(string path, int? sectorSize, string? volume, bool asJson)
     {
-        LunAccess.RefuseDirectory(path,
+        DomainAddress.RefuseDirectory(path,
             "stores each volume in a file: 'spm volume info' shows its path, and 'spm image end FILE' reads it");
-        using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
-        var view = await new LunReader(lun).ViewAsync();
-        var ends = await new DomainImages(view, await LunReader.UsersAsync(view.Domain)).EndsAsync(volume is null or "all" ? null : volume);
+        var ends = await StorageKinds.Find(path, sectorSize).FindImageEndsAsync(volume is null or "all" ? null : volume);
         if (asJson)
         {
             Output.WriteJson(ends);
@@ -149,13 +148,13 @@ static class ImageVerbs
     static Command OnFile(string name, string what, Func<IImageFile, ParseResult, Task<int>> act)
     {
         var command = new Command(name, what) { file, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(() => OnImageAsync(parsed.GetValue(file)!, area => act(area, parsed))));
+        command.SetAction(parsed => Failures.GuardAsync(() => OnImageAsync(parsed.GetValue(file)!, area => act(area, parsed))));
         return command;
     }
 
     static async Task<int> OnImageAsync(string path, Func<IImageFile, Task<int>> act)
     {
-        using var area = LunAccess.OpenImage(path);
+        using var area = ImageFile.Open(path);
         try
         {
             return await act(area);

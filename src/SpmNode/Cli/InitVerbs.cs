@@ -20,7 +20,7 @@ static class InitVerbs
     static readonly Option<string> config = new("--config")
     {
         Description = "configuration file to write",
-        DefaultValueFactory = _ => NodeSettings.DefaultFile,
+        DefaultValueFactory = _ => HostSettings.DefaultFile,
     };
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
     static readonly Option<bool> yes = new("--yes") { Description = "do not prompt for confirmation" };
@@ -42,7 +42,7 @@ static class InitVerbs
         {
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, config, sectorSize, yes, json,
         };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.FirstAsync(
+        command.SetAction(parsed => Failures.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.FirstAsync(
             Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout), WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) }))));
         return command;
     }
@@ -52,7 +52,7 @@ static class InitVerbs
         var lun = new Option<string>("--lun", "--domain") { Description = "the pool's LUN", Required = true };
         var command = new Command("join", "Add this machine to a pool as a host. Shows the plan and prompts for confirmation.")
             { lun, name, address, watchdog, config, sectorSize, yes, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun))))));
+        command.SetAction(parsed => Failures.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun))))));
         return command;
     }
 
@@ -64,8 +64,8 @@ static class InitVerbs
     {
         if (given is not null)
         {
-            LunAccess.RefuseDirectory(given, "needs no host setup other than the node's settings. Set \"domain\" and \"listen\" in "
-                + $"{NodeSettings.DefaultFile} on each host and start the service; "
+            DomainAddress.RefuseDirectory(given, "needs no host setup other than the node's settings. Set \"domain\" and \"listen\" in "
+                + $"{HostSettings.DefaultFile} on each host and start the service; "
                 + "run 'spm domain create --kind file' once to create the domain");
         }
         return given;
@@ -78,7 +78,7 @@ static class InitVerbs
         {
             Output.WriteTable(["", ""], plan.Rows);
         }
-        var isWanted = parsed.GetValue(yes) || !asJson && Ask();
+        var isWanted = parsed.GetValue(yes) || !asJson && Output.Confirm();
         if (isWanted)
         {
             await plan.DoAsync(what => Console.Error.WriteLine($"spm: {PlainText.Indented(what)}"));
@@ -94,16 +94,6 @@ static class InitVerbs
                 : $"{(plan.HasUnit ? "This host is in the pool." : $"Start the node: {plan.Start}")}\nOn every other host: {next}");
         }
         return 0;
-    }
-
-    public static bool Ask()
-    {
-        if (Console.IsInputRedirected)
-        {
-            return false;
-        }
-        Console.Error.Write("Proceed? [y/N] ");
-        return Console.ReadLine()?.Trim() is "y" or "Y" or "yes";
     }
 }
 

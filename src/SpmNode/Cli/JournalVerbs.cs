@@ -17,9 +17,9 @@ static class JournalVerbs
         var (lun, url, sectorSize, json) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json());
         var command = new Command("show", "Show operations in progress, stored replies, and damage. Writes nothing.")
             { lun, url, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
             var journal = await pool.AskAsync(new JournalRequest());
             if (parsed.GetValue(json))
             {

@@ -30,7 +30,7 @@ static class LeaseBenchVerb
         {
             renewals, scale, seconds, json,
         };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var asJson = parsed.GetValue(json);
             void Progress(string line)

@@ -45,13 +45,16 @@ static class LeaseHoldVerb
         };
         var words = new Argument<string[]>("command") { Description = "after --: the program and its arguments", Arity = ArgumentArity.OneOrMore };
         var command = new Command("hold", Help) { lun, name, wait, sectorSize, json, words };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var patience = Patience(parsed.GetResult(wait) is { Implicit: false }, parsed.GetValue(wait));
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
             var events = new HoldEvents(wanted, parsed.GetValue(json));
             return await GuardAsync(
-                started => RunAsync(LunAccess.PathOf(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, patience, parsed.GetValue(words)!, events, started, stop), events.Tell);
+                started => RunAsync(
+                    DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, patience, parsed.GetValue(words)!, events,
+                    started, stop),
+                events.Tell);
         }));
         return command;
     }
@@ -76,7 +79,8 @@ static class LeaseHoldVerb
     static async Task<int> RunAsync(
         string path, int? sectorSize, string name, TimeSpan patience, string[] words, HoldEvents events, Action started, CancellationToken stop)
     {
-        await using var lease = await LunAccess.TakeLeaseAsync(path, sectorSize, name, patience, note => events.Tell("waiting", note), stop);
+        await using var lease = await StorageKinds.Shared(path, sectorSize)
+            .TakeLeaseAsync(name, patience, note => events.Tell("waiting", note), stop);
         events.Note("held", lease.Version);
         var (place, offset, length) = lease.HeirsRange;
         int? code;

@@ -16,12 +16,12 @@ static class LeaseRepairVerbs
         var name = LeaseVerbs.Name();
         var wait = new Option<bool>("--wait") { Description = "if the holder appears dead, wait until it is proven dead" };
         var command = new Command("release", "Release a lease whose holder is dead.") { lun, name, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
             // Taken and given back: what proves that it may be taken is the same, and the version grows as for every change of hands.
-            await using var lease = await LunAccess.TakeLeaseAsync(
-                parsed.GetValue(lun)!, parsed.GetValue(sectorSize), wanted, parsed.GetValue(wait) ? TimeSpan.FromHours(1) : TimeSpan.Zero,
+            await using var lease = await StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize)).TakeLeaseAsync(
+                wanted, parsed.GetValue(wait) ? TimeSpan.FromHours(1) : TimeSpan.Zero,
                 note => Console.Error.WriteLine($"spm: {note}"), stop, onlyFromTheDead: true);
             if (await lease.ReleaseAsync() is { } why)
             {
@@ -53,18 +53,18 @@ static class LeaseRepairVerbs
         {
             lun, name, sectorSize, yes, wait, json,
         };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var wanted = parsed.GetValue(name) is { } given ? UserLeaseName.Checked(given) : null;
-            var (path, size) = (parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
+            var place = StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
             if (!parsed.GetValue(yes))
             {
-                using var ground = await LunAccess.OpenGroundAsync(path, readOnly: true, size);
+                using var ground = await place.OpenControlAreaAsync(readOnly: true);
                 var look = await RepairOfAsync(ground, wanted);
                 await PrintAsync(look, await look.FindAsync(), written: false, parsed.GetValue(json));
                 return 0;
             }
-            return await LunAccess.AsOfflineHostAsync(path, size, async (domain, membership) =>
+            return await place.AsOfflineHostAsync(async (domain, membership) =>
             {
                 var repair = await RepairOfAsync(domain, wanted);
                 var faults = await repair.FindAsync();

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -105,9 +106,9 @@ static class LeaseVerbs
         {
             command.Add(option);
         }
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
-            await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, writes ? wait : null);
+            await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, writes ? wait : null);
             return await act(parsed, pool);
         }));
         return command;

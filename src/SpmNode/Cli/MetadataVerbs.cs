@@ -4,6 +4,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Offline;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -22,7 +23,7 @@ static class MetadataVerbs
     {
         var luns = Luns();
         var command = new Command("check", "Read every copy of the metadata and report damage and differences. Writes nothing.") { luns, sectorSize, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(() => OnAsync(
+        command.SetAction(parsed => Failures.GuardAsync(() => OnAsync(
             parsed, luns, async devices => Output.Report(await MetadataCheck.RunAsync([.. devices.Select(device => device.Metadata)]), parsed.GetValue(json)))));
         return command;
     }
@@ -35,7 +36,7 @@ static class MetadataVerbs
         var luns = Luns();
         var output = new Option<string?>("--output") { Description = "write to this new file instead of stdout" };
         var command = new Command("dump", "Print the current metadata text. vgcfgrestore and 'spm metadata restore' accept it.") { luns, output, sectorSize };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(() => OnAsync(parsed, luns, async devices =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(() => OnAsync(parsed, luns, async devices =>
         {
             var read = await MetadataReader.ReadAsync([.. devices.Select(device => device.Metadata)]);
             if (read.Group is null)
@@ -70,9 +71,9 @@ static class MetadataVerbs
         var wait = CommonOptions.WaitForDead();
         var command = new Command("restore", "Restore a domain's metadata from a saved text. "
             + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, wait, sectorSize };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
-            LunAccess.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
+            DomainAddress.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
             var kept = Read(parsed.GetValue(from)!);
             if (!parsed.GetValue(yes))
             {
@@ -80,7 +81,8 @@ static class MetadataVerbs
                     $"{parsed.GetValue(lun)}: the metadata of seqno {kept.Seqno} with {kept.LogicalVolumes.Length} volumes would be "
                     + "restored, and every later change would be lost. Use --yes to proceed.");
             }
-            var group = await LunAccess.RestoreMetadataAsync(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), kept, parsed.GetValue(wait), stop);
+            using var device = LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize));
+            var group = await OfflineRestore.RunAsync(device, CommandPorts.Offline(), kept, parsed.GetValue(wait), stop);
             Console.Out.WriteLine($"restored seqno {kept.Seqno} of {group.Name} as epoch {group.Epoch}, seqno {group.Seqno}: {group.LogicalVolumes.Length} volumes. Run 'spm domain check' to see whether the volumes' records match.");
             return 0;
         }));
@@ -115,7 +117,7 @@ static class MetadataVerbs
         {
             foreach (var path in parsed.GetValue(luns)!)
             {
-                LunAccess.RefuseDirectory(path, NoGroup);
+                DomainAddress.RefuseDirectory(path, NoGroup);
                 devices.Add(LunAccess.OpenLun(path, readOnly: true, parsed.GetValue(sectorSize)));
             }
             return await act(devices);

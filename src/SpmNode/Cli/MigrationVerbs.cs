@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -25,7 +26,7 @@ static class MigrationVerbs
         var print = ActivationVerbs.Print();
         var command = new Command("migrate-prepare", "Activate disks that another host is still writing to, "
             + "and print the options for the destination QEMU.") { disks, print, on, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
             List<ActivateVolumeReply> active = [];
@@ -33,7 +34,7 @@ static class MigrationVerbs
             {
                 active.Add(await node.PrepareMigrationAsync(disk));
             }
-            VolumeVerbs.Say(parsed.GetValue(json), active, string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
+            Output.Say(parsed.GetValue(json), active, string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
             return 0;
         }));
         return command;
@@ -59,14 +60,14 @@ static class MigrationVerbs
         {
             command.Add(via);
         }
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
             var guest = await node.WatchGuestAsync(new WatchGuestRequest(parsed.GetValue(qmp)!, parsed.GetValue(name)));
             var work = new GuestWork.Migrate(via is null ? null : parsed.GetValue(via)) { Guest = guest.Name };
             var running = new RunningGuest(node, await BeginAsync(node, work, stop));
             var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
-            VolumeVerbs.Say(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
+            Output.Say(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
             return 0;
         }));
         return command;

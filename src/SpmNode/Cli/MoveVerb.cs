@@ -3,6 +3,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Sizes;
 
@@ -36,20 +37,20 @@ static class MoveVerb
     {
         var command = new Command(
             "move", "Move a volume and its parents to another domain. If it is interrupted, repeat the command.") { reference, url, toUrl, lun, toLun, speed, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var (asJson, volume) = (parsed.GetValue(json), parsed.GetValue(reference)!);
             var (from, to, run) = Ends(parsed) switch
             {
                 ({ } here, { } there, null, null) => (here, there, (Func<IProgress<double>, Task<VolumeReply>>)(progress => MoveAsync(here, there, volume, progress, stop))),
-                (null, null, { } here, { } there) => (here, there, progress => LunAccess.MoveAsync(
-                    here, there, parsed.GetValue(sectorSize), volume, parsed.GetValue(wait), progress, stop)),
+                (null, null, { } here, { } there) => (here, there, progress => StorageKinds.Shared(here, parsed.GetValue(sectorSize)).MoveAsync(
+                    StorageKinds.Shared(there, parsed.GetValue(sectorSize)), volume, parsed.GetValue(wait), progress, stop)),
                 _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
             };
-            await ShortPrefix.CheckAsync(volume, () => CommonOptions.OpenPool(parsed, (Ends(parsed).Lun, Ends(parsed).Url), sectorSize));
+            await ShortPrefix.CheckAsync(volume, () => StorageKinds.OpenPool(parsed, (Ends(parsed).Lun, Ends(parsed).Url), sectorSize));
             var moved = await RunningGuest.TryChangeAsync(Ends(parsed).Url, new GuestWork.Move(to, RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] }, asJson, stop)
                 ?? await TerminalProgress.RunAsync("moving", asJson, run);
-            VolumeVerbs.Say(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
+            Output.Say(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
             return 0;
         }));
         return command;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Terminal;
@@ -22,14 +23,15 @@ static class NodeCommands
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(() => NodeHost.RunAsync(NodeSettings.Read(parsed, parsed.GetValue(config)), stop)));
+        command.SetAction((parsed, stop) => Failures.GuardAsync(() => NodeHost.RunAsync(
+            NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find, stop)));
         return command;
     }
 
     public static Command CreateStatus()
     {
         var command = new Command("status", "Show the status of a node and its pool.") { on, url, json };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             await using var node = await At(parsed);
             var status = await node.StatusAsync();

@@ -17,7 +17,7 @@ static class PoolBenchVerb
         var hosts = new Option<int>("--hosts") { Description = "number of hosts on a LUN", DefaultValueFactory = _ => 239 };
         var json = CommonOptions.Json();
         var command = new Command("pool", "Measure commands and an idle node in a pool with many volumes, and in one with many hosts.") { volumes, hosts, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             if (parsed.GetValue(volumes) is < 1 or > 50000 || parsed.GetValue(hosts) is < 2 or > 239)
             {

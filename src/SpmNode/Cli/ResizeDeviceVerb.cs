@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Offline;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Sizes;
 
@@ -20,11 +21,13 @@ static class ResizeDeviceVerb
         var (sectorSize, json) = (CommonOptions.SectorSize(), CommonOptions.Json());
         var command = new Command("resize-device", "Use the new space on LUNs that have grown. Stop every node first.")
             { lun, devices, sectorSize, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
-            LunAccess.RefuseDirectory(parsed.GetValue(lun)!,
+            DomainAddress.RefuseDirectory(parsed.GetValue(lun)!,
                 "has no devices of its own: grow the file system, and the domain can use the space immediately");
-            var reply = await LunAccess.ResizeDevicesAsync(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), parsed.GetValue(devices), stop);
+            var reply = await OfflineResize.RunAsync(
+                () => LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
+                CommandPorts.Offline(), stop);
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);

@@ -32,7 +32,7 @@ static class ShortPrefix
         if (!Console.IsInputRedirected && !Console.IsErrorRedirected)
         {
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: {match}."));
-            if (!InitVerbs.Ask())
+            if (!Output.Confirm())
             {
                 throw Refusal.Conflict("nothing was changed.");
             }

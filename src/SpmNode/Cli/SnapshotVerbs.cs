@@ -2,6 +2,8 @@ using System.CommandLine;
 using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Sizes;
 
@@ -60,7 +62,7 @@ static class SnapshotVerbs
             var work = new GuestWork.Snapshot(called, parsed.GetValue(quiesce)!) { Disks = named, Guest = parsed.GetValue(guest) };
             var live = await RunningGuest.TryRunAsync(Target(parsed).Url, work, parsed.GetValue(json), stop, parsed.GetValue(on));
             var top = live is null ? await ChangeAsync(parsed, new VolumeChange.Freeze(called, named[1..]) { Volume = named[0] }) : live.Result;
-            VolumeVerbs.Say(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
+            Output.Say(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
                 $"took snapshot '{called}'" + (live?.Guest is { PauseMilliseconds: { } pause } told ? $"; guest '{told.Name}' waited {pause:0} ms, its file systems were {(told.Frozen == true ? "" : "not ")}frozen" : "")));
         });
     }
@@ -93,12 +95,12 @@ static class SnapshotVerbs
                     $"the disk has no snapshot '{name}'. 'spm snapshot list' shows its snapshots.")
                     : PlainText.Line($"Data written since '{name}' will be "
                         + $"lost{(newer is [] ? "" : $", as will the snapshots {string.Join(", ", newer)}")}."));
-                if (!InitVerbs.Ask())
+                if (!Output.Confirm())
                 {
                     throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
             }
-            VolumeVerbs.Say(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
+            Output.Say(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
                 PlainText.Line($"reverted the disk to '{name}'"));
         });
     }
@@ -112,7 +114,7 @@ static class SnapshotVerbs
             var work = new GuestWork.Merge(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] };
             var merged = await RunningGuest.TryChangeAsync(Target(parsed).Url, work, parsed.GetValue(json), stop)
                 ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(parsed, new VolumeChange.Squash(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
-            VolumeVerbs.Say(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
+            Output.Say(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
         });
     }
 
@@ -122,11 +124,11 @@ static class SnapshotVerbs
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             if (command.Name is "revert" or "delete")
             {
-                await ShortPrefix.CheckAsync(parsed.GetValue(disk)!, () => CommonOptions.OpenPool(parsed, Target(parsed), sectorSize));
+                await ShortPrefix.CheckAsync(parsed.GetValue(disk)!, () => StorageKinds.OpenPool(parsed, Target(parsed), sectorSize));
             }
             await act(parsed, stop);
             return 0;
@@ -138,13 +140,13 @@ static class SnapshotVerbs
 
     static async Task<SnapshotsReply> ReadAsync(ParseResult parsed)
     {
-        await using var pool = CommonOptions.OpenPool(parsed, Target(parsed), sectorSize);
+        await using var pool = StorageKinds.OpenPool(parsed, Target(parsed), sectorSize);
         return await pool.AskAsync(new ListSnapshotsRequest(parsed.GetValue(disk)!));
     }
 
     static async Task<VolumeReply> ChangeAsync(ParseResult parsed, VolumeChange change)
     {
-        await using var pool = CommonOptions.OpenPool(parsed, Target(parsed), sectorSize, wait);
+        await using var pool = StorageKinds.OpenPool(parsed, Target(parsed), sectorSize, wait);
         return await TerminalProgress.RunAsync("merging", parsed.GetValue(json) || !change.IsMerge, progress => pool.AskAsync(change, progress));
     }
 }

@@ -1,6 +1,7 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Backups;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Foreign;
 
@@ -16,7 +17,7 @@ static class SourceFile
         bool isIncrement;
         try
         {
-            using var file = LunAccess.OpenImage(path);
+            using var file = ImageFile.Open(path);
             isIncrement = await BackupManifest.IsIncrementAsync(path, file, stop);
             if (isRaw && await SourceHeader.ReadAsync(file, DiskFormat.Raw) is SourceCheck.Whole { Doubt: { } doubt })
             {

@@ -32,14 +32,14 @@ static class SpaceVerb
         {
             lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes,
         };
-        command.SetAction(parsed => SpmCommand.GuardAsync(async () =>
+        command.SetAction(parsed => Failures.GuardAsync(async () =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn)) with
             {
                 RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
             };
-            await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, wait);
+            await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
             var space = await pool.AskAsync(request);
             if (parsed.GetValue(json))
             {

@@ -13,15 +13,15 @@ public static class SpmCommand
 {
     static readonly OrderedDictionary<string, Func<Command>> groups = new()
     {
-        ["init"] = InitVerbs.Init,
-        ["join"] = InitVerbs.Join,
+        ["init"] = () => StorageKinds.Command("init"),
+        ["join"] = () => StorageKinds.Command("join"),
         ["doctor"] = DoctorVerb.Create,
         ["domain"] = DomainVerbs.Create,
         ["volume"] = VolumeVerbs.Create,
         ["snapshot"] = SnapshotVerbs.Create,
         ["template"] = TemplateVerbs.Create,
         ["image"] = ImageVerbs.Create,
-        ["metadata"] = MetadataVerbs.Create,
+        ["metadata"] = () => StorageKinds.Command("metadata"),
         ["lease"] = LeaseVerbs.Create,
         ["journal"] = JournalVerbs.Create,
         ["events"] = EventsVerb.Create,
@@ -84,34 +84,5 @@ public static class SpmCommand
         Console.Error.WriteLine("spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep "
             + "it running, start it as a service or with nohup.");
         ProcessIdentity.Own.Signal(Native.SIGTERM);
-    }
-
-    /// <summary>Runs a verb; a refusal becomes one clear line and exit code 1.</summary>
-    public static async Task<int> GuardAsync(Func<Task<int>> verb)
-    {
-        try
-        {
-            return await verb();
-        }
-        catch (Refusal refusal)
-        {
-            return Failures.Tell(refusal.Message, refusal.Code.ToString(), refusal.Reason);
-        }
-        catch (OperationCanceledException stopped)
-        {
-            return Failures.Tell(stopped is WorkCancelledException ? stopped.Message : "stopped.", Failures.Stopped);
-        }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
-        {
-            return Failures.Tell(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message, nameof(RefusalCode.Unavailable));
-        }
-        catch (Exception broken) when (Environment.GetEnvironmentVariable("SPM_TRACE") is null)
-        {
-            // A broken invariant ends the verb here and now; a person gets a sentence, a developer the trace when asked for.
-            return Failures.Tell(
-                $"internal error (a bug in this program): {broken.GetType().Name}: {broken.Message} Nothing more will be written. "
-                + "Run the command again with SPM_TRACE=1 and report the output.",
-                Failures.Defect);
-        }
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -71,7 +72,7 @@ static class TaskVerbs
         {
             command.Add(argument);
         }
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             await using var node = await RunningGuest.AtAsync(CommonOptions.NodeAt(parsed, url), arguments is [] ? null : parsed.GetValue(task));
             return await act(node, parsed, stop);

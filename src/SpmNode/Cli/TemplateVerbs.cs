@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Sizes;
 
@@ -37,15 +38,15 @@ static class TemplateVerbs
             [reference], async (pool, parsed, stop) =>
         {
             var fetched = await TerminalProgress.RunAsync("fetching", parsed.GetValue(json), progress => pool.AskAsync(new FetchTemplateRequest(parsed.GetValue(reference)!), progress, stop));
-            VolumeVerbs.Say(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create "
+            Output.Say(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create "
                 + $"--parent {fetched.Alias ?? fetched.Volume}' creates a volume from it");
         }),
         Verb("forget", "Remove a template from this host. Volumes created from it are kept.", [reference], async (pool, parsed, _) =>
         {
             var gone = await pool.AskAsync(new ForgetTemplateRequest(parsed.GetValue(reference)!));
-            VolumeVerbs.Say(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
+            Output.Say(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
         }),
-        Serve(),
+        StorageKinds.Command("template serve"),
     };
 
     /// <summary>The creation of a volume would fetch it, too, but in silence.</summary>
@@ -55,20 +56,6 @@ static class TemplateVerbs
         {
             await TerminalProgress.RunAsync($"fetching {known.Alias ?? known.Volume}", asJson, progress => pool.AskAsync(new FetchTemplateRequest(known.Volume), progress, stop));
         }
-    }
-
-    /// <summary>Nobody types it: whoever activates the first volume that is linked to a template starts it.</summary>
-    static Command Serve()
-    {
-        var order = new Argument<string>("order") { Description = "a file that specifies the template and its location" };
-        var command = new Command("serve", "Serve a template to the volumes on this host that are linked to it.") { order };
-        command.Hidden = true;
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
-        {
-            await TemplateServing.ServeAsync(parsed.GetValue(order)!, () => Console.WriteLine("serving"), stop);
-            return 0;
-        }));
-        return command;
     }
 
     static Command Add()
@@ -126,16 +113,16 @@ static class TemplateVerbs
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var (place, node) = CommonOptions.Target(parsed, lun, url);
-            await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : LocalAccess.At(place,
+            await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Local(place,
                 "does not support templates by URI: 'spm volume import' imports an image, "
-                + "and 'spm volume template' turns it into a template");
+                + "and 'spm volume template' turns it into a template").OpenOffline(wait: false);
             if (name == "forget")
             {
                 await ShortPrefix.CheckAsync(
-                    parsed.GetValue(reference)!, () => place is null ? TokenClient.OfUser(node!) : LunAccess.OpenReader(place));
+                    parsed.GetValue(reference)!, () => place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader());
             }
             await act(pool, parsed, stop);
             return 0;

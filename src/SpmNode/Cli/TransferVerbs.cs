@@ -4,6 +4,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Backups;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Foreign;
 using OvirtSpm.Volumes.Sizes;
@@ -35,13 +36,13 @@ static class TransferVerbs
         };
         var command = new Command("import", "Create a volume from a disk image on this host.")
             { file, format, become, size, alias, uuid, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var path = parsed.GetValue(file)!;
             var request = new CreateVolumeRequest(
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0, parsed.GetValue(become)!,
                 parsed.GetValue(alias), false, ids.Next());
-            using var source = await ImageSource.OpenStillAsync(path, Declared(parsed.GetValue(format)!), LunAccess.OpenImage(path));
+            using var source = await ImageSource.OpenStillAsync(path, Declared(parsed.GetValue(format)!), ImageFile.Open(path));
             WarnOf(source);
             // The increments of earlier releases are not marked in their headers.
             if (await BackupManifest.IsIncrementAsync(path, source.File, stop))
@@ -87,7 +88,7 @@ static class TransferVerbs
         };
         var command = new Command("export", "Export the content of a volume to a new file on this host.")
             { reference, file, format, since, force, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var (volume, kind) = (parsed.GetValue(reference)!, Declared(parsed.GetValue(format)!));
             var former = parsed.GetValue(since);
@@ -105,7 +106,7 @@ static class TransferVerbs
                 });
             }
             var reply = new ExportReply(volume, target.Publish(), ImageSource.Word(kind), former);
-            VolumeVerbs.Say(parsed.GetValue(json), reply, former is null ? $"exported to {reply.File} as {reply.Format}"
+            Output.Say(parsed.GetValue(json), reply, former is null ? $"exported to {reply.File} as {reply.Format}"
                 : $"{reply.File} contains the differences from {former}. To use a full export of that as its backing file: qemu-img rebase "
                     + $"-u -b FULL.qcow2 -F qcow2 {reply.File}");
             return 0;
@@ -123,7 +124,7 @@ static class TransferVerbs
         var file = new Option<string?>("--file") { Description = "measure this disk image instead of a volume; needs --format" };
         var format = Format("the format of the file", required: false);
         var command = new Command("measure", "Show how much space a copy of a volume, or of a disk image, needs.") { reference, file, format, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var reply = (parsed.GetValue(reference), parsed.GetValue(file), parsed.GetValue(format)) switch
             {
@@ -151,15 +152,15 @@ static class TransferVerbs
 
     static async Task<MeasureReply> VolumeAsync(ParseResult parsed, string volume, CancellationToken stop)
     {
-        await using var pool = CommonOptions.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
+        await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
         return await pool.AskAsync(new MeasureVolumeRequest(volume), stop: stop);
     }
 
     static async Task<MeasureReply> FileAsync(string path, DiskFormat format, CancellationToken stop)
     {
-        using var source = await ImageSource.OpenAsync(path, format, LunAccess.OpenImage(path));
+        using var source = await ImageSource.OpenAsync(path, format, ImageFile.Open(path));
         WarnOf(source);
-        return await LunAccess.MeasureAsync(source, stop);
+        return await CommandPorts.MeasureAsync(source, stop);
     }
 
     static void WarnOf(ImageSource source)
@@ -174,8 +175,8 @@ static class TransferVerbs
     {
         var (path, address) = CommonOptions.Target(parsed, lun, url);
         return path is not null
-            ? LunAccess.OpenOfflineTransfer(path, parsed.GetValue(wait), parsed.GetValue(sectorSize))
-            : LunAccess.OpenRemoteTransfer(address!);
+            ? StorageKinds.Find(path, parsed.GetValue(sectorSize)).OpenTransfer(parsed.GetValue(wait))
+            : CommandPorts.OpenRemoteTransfer(address!);
     }
 
     static Option<string> Format(string what, bool required)

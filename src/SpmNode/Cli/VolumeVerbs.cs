@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Terminal;
 using OvirtSpm.Volumes.Sizes;
 
@@ -236,7 +237,7 @@ static class VolumeVerbs
                 VolumeOutput.Print([made, .. more], asJson);
                 return;
             }
-            Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
+            Output.Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{made.Format}, {SizeText.Format(made.VirtualSizeBytes)}, {SizeText.Format(made.AllocatedBytes)} allocated"));
             VolumeOutput.WarnOfNamesakes(made);
         }, count, size, format, alias, uuid, noZero, whole, parent, now, from, adopt, request);
@@ -260,7 +261,7 @@ static class VolumeVerbs
         {
             throw Refusal.Invalid("an adopted file becomes a volume unchanged: omit --parent, --from and --preallocate.");
         }
-        if (parsed.GetValue(lun) is { } place && !LunAccess.IsDirectory(place))
+        if (parsed.GetValue(lun) is { } place && !Directory.Exists(place))
         {
             throw Refusal.Unsupported($"{place} is a LUN, whose volumes are not files: 'spm volume import {file} --format "
                 + $"{(format == "cow" ? "qcow2" : format)}' copies the content.");
@@ -343,15 +344,15 @@ static class VolumeVerbs
         {
             command.Add(wait);
         }
-        command.SetAction((parsed, stop) => SpmCommand.GuardAsync(async () =>
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var asked = read(parsed);
             if (name is "delete" or "merge" or "collapse" or "template" or "set")
             {
-                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => CommonOptions.OpenPool(parsed, target, sectorSize));
+                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => StorageKinds.OpenPool(parsed, target, sectorSize));
             }
-            await using var pool = CommonOptions.OpenPool(parsed, target, sectorSize, writes ? wait : null);
+            await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, writes ? wait : null);
             await act(pool, parsed, asked, stop);
             return 0;
         }));
@@ -364,17 +365,5 @@ static class VolumeVerbs
     /// <summary>The same where the answer has no alias: by what was typed.</summary>
     static string Typed(ParseResult parsed, string volume) => parsed.GetValue(reference) is { } typed && !volume.StartsWith(typed, StringComparison.OrdinalIgnoreCase) ? $"'{typed}' ({volume})" : volume;
 
-    static void Say<T>(ParseResult parsed, T reply, string sentence) => Say(parsed.GetValue(json), reply, sentence);
-
-    internal static void Say<T>(bool asJson, T reply, string sentence)
-    {
-        if (asJson)
-        {
-            Output.WriteJson(reply);
-        }
-        else
-        {
-            Console.Out.WriteLine(sentence);
-        }
-    }
+    static void Say<T>(ParseResult parsed, T reply, string sentence) => Output.Say(parsed.GetValue(json), reply, sentence);
 }

@@ -1,68 +1,57 @@
+using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
-using OvirtSpm.FilePool;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Linux.Btrfs;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>Where a domain is, which also says of what kind it is.</summary>
-abstract record DomainPlace
+/// <summary>A domain that has been located but not opened, and the ways to open it.</summary>
+abstract class DomainPlace
 {
-    /// <summary>A LUN: a block device, a regular file that stands in for one, or <c>wwid:NAME</c>.</summary>
-    public sealed record Device(string Path) : DomainPlace;
+    /// <summary>The place of findings about a domain that needs no watchdog.</summary>
+    public const string DirectoryFinding = "directory";
 
-    /// <summary>A directory: a domain on files.</summary>
-    public sealed record Directory(string Path) : DomainPlace
-    {
-        public IShare Open() => new LinuxShare(Path);
-    }
+    public abstract string Path { get; }
 
-    /// <summary>On this host's own disks: a directory on btrfs, or <c>vg:NAME</c>.</summary>
-    public sealed record Local(string Kind, string Path) : DomainPlace
-    {
-        /// <summary>Of a thin domain.</summary>
-        public string GroupName => Path[VolumeGroup.Length..];
-    }
+    /// <summary>Why a node has to wait before it can open the domain; null if it need not.</summary>
+    public virtual string? WhyMissing() => null;
 
-    public const string VolumeGroup = "vg:";
+    /// <summary>Opens the domain for a node.</summary>
+    public abstract Task<IDomainRuntime> AttachAsync(NodeServices node, CancellationToken stop);
 
-    /// <exception cref="Refusal">A directory without a domain, or with several.</exception>
-    public static DomainPlace Of(string given)
-    {
-        if (given.StartsWith(VolumeGroup, StringComparison.Ordinal))
-        {
-            return new Local(LocalDomain.Thin, given);
-        }
-        if (!System.IO.Directory.Exists(given))
-        {
-            return new Device(given);
-        }
-        var path = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(given));
-        if (File.Exists(System.IO.Path.Combine(path, BtrfsPlaces.DomainFile)))
-        {
-            return new Local(LocalDomain.Btrfs, path);
-        }
-        if (IsDomain(path))
-        {
-            return new Directory(path);
-        }
-        string[] below;
-        try
-        {
-            below = [.. System.IO.Directory.EnumerateDirectories(path).Where(folder => Guid.TryParseExact(System.IO.Path.GetFileName(folder), "D", out _) && IsDomain(folder))];
-        }
-        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
-        {
-            throw Refusal.Unavailable($"{path} cannot be read: {refused.Message}");
-        }
-        return below switch
-        {
-            [var only] => new Directory(only),
-            [] => throw Refusal.NotFound($"{path} contains no storage domain. If it is a share, check that it is mounted. 'spm domain "
-                + $"create --kind file --domain {path}' creates a new domain there."),
-            _ => throw Refusal.Invalid($"{path} contains {below.Length} storage domains. Specify one of them: {string.Join(", ", below)}."),
-        };
-    }
+    /// <summary>For read-only requests, which take no lease or lock.</summary>
+    public abstract IStoragePool OpenReader();
 
-    static bool IsDomain(string path) => File.Exists(System.IO.Path.Combine(path, DomainFiles.Metadata));
+    /// <summary>For requests that change a domain on which no node runs.</summary>
+    /// <param name="wait">If the SPM appears dead, wait until that is proven.</param>
+    public abstract IStoragePool OpenOffline(bool wait);
+
+    /// <summary>For imports and exports without a node.</summary>
+    public abstract IFileTransfer OpenTransfer(bool wait);
+
+    /// <summary>Activates a volume without a node, which only local storage can do.</summary>
+    public virtual Task<ActivateVolumeReply> ActivateAsync(string volume, bool readOnly, CancellationToken stop) => throw Lacks("this command");
+
+    public virtual Task<VolumeReply> DeactivateAsync(string volume, bool force, CancellationToken stop) => throw Lacks("this command");
+
+    /// <summary>For <c>spm image end</c>.</summary>
+    /// <param name="volume">Null for every cow volume.</param>
+    public virtual Task<IReadOnlyList<VolumeEnd>> FindImageEndsAsync(string? volume) => throw Lacks("'spm image end'");
+
+    /// <summary>For <c>spm doctor</c>. Writes nothing.</summary>
+    public abstract Task<IReadOnlyList<Finding>> CheckHostAsync();
+
+    /// <summary>What this host knows about why the storage does not respond; null if nothing.</summary>
+    public virtual string? WhySilent() => null;
+
+    /// <summary>Runs <c>spm domain adopt</c> and prints the result.</summary>
+    public virtual Task AdoptAsync(Adoption adoption, CancellationToken stop) => throw Lacks("'spm domain adopt'");
+
+    /// <summary>Runs <c>spm domain release</c>.</summary>
+    /// <returns>The result, for the user.</returns>
+    public virtual Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop) => throw Lacks("'spm domain release'");
+
+    /// <summary>Removes the domain and all its volumes.</summary>
+    /// <returns>What was left behind, for the user.</returns>
+    public abstract Task<IEnumerable<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop);
+
+    Refusal Lacks(string what) => Refusal.Unsupported($"{what} does not apply to the kind of domain at {Path}.");
 }

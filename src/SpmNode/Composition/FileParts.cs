@@ -7,6 +7,7 @@ using OvirtSpm.SpmNode.Guests;
 using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Node;
 using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.Volumes.Files;
 using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Composition;
@@ -34,9 +35,11 @@ static class FileParts
         var volumes = new FileHost(
             domain, membership, uses, activator, guests, files => new QemuImager(files, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock),
             new FileTakeover(domain, ThisHost.BootClock, counters, space.Saw), ThisHost.BootClock, ThisHost.Choice, counters, log);
-        return new KindParts(volumes, guests, refusals) { Space = space };
+        return new KindParts(volumes, guests, refusals) { Space = space, PathOf = PathsIn(domain.Path) };
     }
 
+    public static Func<VolumeReply, Task<string?>> PathsIn(string directory) =>
+        volume => Task.FromResult<string?>(Path.Combine(directory, FileCatalogue.Images, volume.Image, volume.Volume));
     static PoolCounters Counters(NodeParts node) => new()
     {
         OnCommit = (requests, took) =>

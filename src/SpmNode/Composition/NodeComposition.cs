@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.CommonPool;
+using OvirtSpm.CommonPool.Hooks;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
@@ -22,11 +23,10 @@ namespace OvirtSpm.SpmNode.Composition;
 static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
-    public static HostNode CreateNode(
-        NodeOptions options, IControlArea ground, Func<NodeParts, KindParts> kind, NodeAddress address, NodeMetrics metrics, ILogger log,
-        out INodeService verbs, out IDisposable? guard,
-        MetricsPage page)
+    public static (HostNode Node, INodeService Service, KindParts Kind) CreateNode(
+        NodeServices services, IControlArea ground, Func<NodeParts, KindParts> kind)
     {
+        var (options, address, metrics, page, log) = (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
         var identity = new HostIdentity(
             options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
         var health = new HostHealth(ground.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
@@ -48,22 +48,21 @@ static class NodeComposition
         var parts = kind(new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log));
         node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
-            Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history, Openings = [.. Openings(options)], Paths = parts.Paths,
+            Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history, Openings = [.. Openings(options)],
             DataPath = parts.DataPath,
         };
         node.SleepWatch = Sleep(options, ground, node.Sleep, log);
         metrics.Readings = () => Read(node);
         node.People = KeepAuthority(options, ground, node, peers.Members, address, log);
-        var hooks = HostHooks.OfShared((ground as FileDomain)?.Path, log.Warn);
+        var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var live = new LiveHost(
             membership, parts.Volumes.Layers, () => parts.Volumes.Active, parts.Guests, () => answering!, node.Leader,
             new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log);
         var tasks = new GuestTasks(live, hooks, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
         node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
-        verbs = answering = new NodeService(node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
+        answering = new NodeService(node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
             hooks) { GuestTasks = tasks };
-        guard = parts.Guard();
-        return node;
+        return (node, answering, parts);
     }
 
     static AuthorityKeeper KeepAuthority(
@@ -92,8 +91,6 @@ static class NodeComposition
             yield return "unsafe: every user of this host has full access (--loopback open)";
         }
     }
-
-    public static Task WarmUpTakeoverAsync() => TakeoverWarmup.RunAsync(ThisHost.BootClock, ThisHost.Choice);
 
     static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea ground, ILogger log) =>
         options.Watchdog switch
@@ -124,7 +121,7 @@ static class NodeComposition
             space?.FreeBytes, pool?.VolumeCount,
             node.Volumes.Active.Sum(active => active.HeldWrites), node.Membership.Guard.Watchdog.IsUnsafe, node.Membership.Guard.Watchdog.IsArmed,
             space?.SizeBytes, space?.ReserveBytes, space is { } now ? node.Space?.Watch.TimeToFull(now)?.TotalSeconds : null, space is null ? null : (int?)node.Space?.Watch.Level,
-            [.. (node.Paths?.Current ?? []).Select(device => new PathReading(device.Map.Name, device.Map.Usable, device.Map.Failed))], node.Guests.OnStorageError.Count(),
+            [.. (node.Volumes.Multipaths ?? []).Select(PathReading.Of)], node.Guests.OnStorageError.Count(),
             node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => isReached), node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => !isReached));
     }
 }

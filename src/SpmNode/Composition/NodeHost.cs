@@ -20,21 +20,22 @@ namespace OvirtSpm.SpmNode.Composition;
 static class NodeHost
 {
     /// <summary>For answers that are on their way when the host id is given back; whoever waits for a task asks another node then.</summary>
-    internal static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(30);
 
-    public static async Task<int> RunAsync(NodeOptions options, CancellationToken stop)
+    /// <param name="find">Locates the node's domain.</param>
+    public static async Task<int> RunAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find, CancellationToken stop)
     {
         var log = NodeLog.Open();
         if (options.HostId != 0)
         {
-            return await RunAsync(options, [], log, stop);
+            return await RunAsync(options, find, [], log, stop);
         }
         for (var taken = new HashSet<int>(); ; log.Say($"host id {options.HostId} was just taken by another host; looking for another one"))
         {
             try
             {
                 options.HostId = 0;
-                return await RunAsync(options, taken, log, stop);
+                return await RunAsync(options, find, taken, log, stop);
             }
             catch (Refusal refusal) when (refusal.IsHostIdTaken && taken.Add(options.HostId))
             {
@@ -44,46 +45,50 @@ static class NodeHost
     }
 
     /// <param name="taken">Host ids that this node does not choose.</param>
-    static async Task<int> RunAsync(NodeOptions options, HashSet<int> taken, ILogger log, CancellationToken stop)
+    static async Task<int> RunAsync(
+        NodeOptions options, Func<DomainAddress, DomainPlace> find, HashSet<int> taken, ILogger log, CancellationToken stop)
     {
         Directory.CreateDirectory(options.State);
         using var twin = LockState(options.State);
         var service = new ServiceStatus(new SystemdNotifier(), log);
-        if (!await service.AwaitAsync(() => LunAccess.WhyMissing(options.Lun!), stop))
+        if (!await service.AwaitAsync(() => WhyMissing(() => find(options.Domain())), stop))
         {
             return 0;
         }
-        if (DomainPlace.Of(options.Lun!) is DomainPlace.Local ownDisk)
+        var listener = new Lazy<Socket>(() => Listen(options.Listen));
+        try
         {
-            return await LocalHost.RunAsync(options, ownDisk, service, log, stop);
+            var address = new Lazy<NodeAddress>(() => NodeAddress.Of(options.AdvertiseUrl, (IPEndPoint)listener.Value.LocalEndPoint!));
+            var meter = new Meter(NodeMetrics.MeterName);
+            using var page = new MetricsPage(meter);
+            using var metrics = new NodeMetrics(meter);
+            await using var domain = await find(options.Domain()).AttachAsync(new(options, address, metrics, page, taken, log), stop);
+            await ServeAsync(options, domain, listener.Value, address.Value.Url, service, log, stop);
+            return 0;
         }
-        using var storage = await NodeStorage.OpenAsync(options, log);
-        var domain = storage.Ground;
-        RefuseOtherTimeouts(options, domain.Timing);
-        if (options.HostId == 0)
+        finally
         {
-            var before = new ChosenHostId(options.State, domain.Uuid, MachineId.Read(options.State));
-            options.HostId = before.Read() is { } own && !taken.Contains(own) ? own : await HostIdChoice.FindAsync(domain, options.Name!, taken);
-            before.Keep(options.HostId, log);
+            (listener.IsValueCreated ? listener.Value : null)?.Dispose();
         }
-        using var listener = Listen(options.Listen);
-        var address = NodeAddress.Of(options.AdvertiseUrl, (IPEndPoint)listener.LocalEndPoint!);
-        var meter = new Meter(NodeMetrics.MeterName);
-        using var page = new MetricsPage(meter);
-        using var metrics = new NodeMetrics(meter);
-        var node = NodeComposition.CreateNode(options, domain, storage.Kind, address, metrics, log, out var verbs, out var guard, page);
-        using var guarding = guard;
+    }
+
+    static async Task ServeAsync(
+        NodeOptions options, IDomainRuntime domain, Socket listener, string url, ServiceStatus service, ILogger log, CancellationToken stop)
+    {
         using var life = new NodeLife(
-            () => Announce(options, domain, address, listener, log), ending => RunAsync(node, service.Ready, ending),
-            [
-                ended => node.Paths?.RunAsync(ended) ?? Task.CompletedTask, ended => node.SleepWatch?.RunAsync(ended) ?? Task.CompletedTask,
-                ended => node.Messages?.RunAsync(ended) ?? Task.CompletedTask, ended => node.People?.RunAsync(ended) ?? Task.CompletedTask, ended => service.RunAsync(verbs, ended), StartupMemory.GiveBackAsync,
-            ],
-            ClientPatience);
+            () =>
+            {
+                WriteUrl(options.State, url, log);
+                domain.Announce(listener.LocalEndPoint!);
+            },
+            ending => domain.RunAsync(service.Ready, ending),
+            [.. domain.Background, ended => service.RunAsync(domain.Service, ended), StartupMemory.GiveBackAsync], ClientPatience);
         using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
-        using var forwarder = node.Messages?.Members is { } members ? new Forwarder(members, verbs.Status) : null;
-        await using var others = node.Messages?.Members is { } known ? new OtherHosts(known, options.InsecureListen) : null;
-        await using var app = ApiServer.Build(listener, verbs, life, Doors(options, address, local?.Listener, node, forwarder, others));
+        var peers = domain.Peers;
+        await using var app = ApiServer.Build(listener, domain.Service, life, new ApiDoors(
+            new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
+            [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
+            NodeLog.OpenAudit(), peers?.Others));
         using var stopping = app.Lifetime.ApplicationStopping.Register(service.Stopping);
         try
         {
@@ -93,53 +98,19 @@ static class NodeHost
         {
             File.Delete(Path.Combine(options.State, "url"));
         }
-        return 0;
     }
 
-    /// <remarks>Work on guests stops first, and is not waited for: it must not take the closed volumes of an ending node for those of an ended guest.</remarks>
-    static Task RunAsync(HostNode node, Action ready, CancellationToken ending)
-    {
-        _ = node.LiveWork?.RunAsync(ending);
-        return node.RunAsync(ready, ending);
-    }
-
-    static ApiDoors Doors(NodeOptions options, NodeAddress address, Socket? local, HostNode node, IForwarder? forwarder, OtherHosts? others) => new(
-        new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
-        [options.Name!, new Uri(address.Url).Host, .. ThisHost.Names()], local, node.Messages?.Members, forwarder, node.People, NodeLog.OpenAudit(), others);
-
-    static void Announce(NodeOptions options, IControlArea domain, NodeAddress address, Socket listener, ILogger log)
+    /// <returns>Null when there is a device to open, whatever is on it, or a directory with a domain.</returns>
+    internal static string? WhyMissing(Func<DomainPlace> find)
     {
         try
         {
-            WriteUrl(options.State, address.Url);
+            return find().WhyMissing();
         }
-        catch (IOException full)
+        catch (Refusal absent)
         {
-            // On a disk without space, too, guests want to go on.
-            log.Warn($"the address of this node could not be saved: {full.Message}. Free some space there; until then, commands find the "
-                + "node only at its socket, as root");
-        }
-        log.Say($"node '{options.Name}' of domain {domain.Uuid}, API at {address.Url}");
-        if (address.Explain() is { } limited)
-        {
-            log.Say(limited);
-        }
-        if (options.WarmUp)
-        {
-            _ = Warmup.RunAsync($"http://{listener.LocalEndPoint}");
-            _ = NodeComposition.WarmUpTakeoverAsync();
-        }
-    }
-
-    /// <summary>R19: a host that counts with other timeouts than its peers is dead to them while it writes.</summary>
-    static void RefuseOtherTimeouts(NodeOptions options, LeaseTiming pool)
-    {
-        if ((options.IoTimeoutSeconds is { } io && TimeSpan.FromSeconds(io) != pool.IoTimeout)
-            || (options.WatchdogTimeoutSeconds is { } watchdog && TimeSpan.FromSeconds(watchdog) != pool.WatchdogTimeout))
-        {
-            throw Refusal.Conflict(
-                $"this node's timeouts (I/O timeout {options.IoTimeoutSeconds} s, watchdog timeout {options.WatchdogTimeoutSeconds} s) "
-                + $"differ from the pool's. Omit them, or join another pool. The pool's timeouts:\n{pool.Explain()}");
+            // A directory with several domains: waiting does not help, and opening it reports that.
+            return absent.Code == RefusalCode.Invalid ? null : absent.Message;
         }
     }
 
@@ -178,10 +149,19 @@ static class NodeHost
         }
     }
 
-    internal static void WriteUrl(string state, string url)
+    static void WriteUrl(string state, string url, ILogger log)
     {
-        var draft = Path.Combine(state, "url.new");
-        File.WriteAllText(draft, url);
-        File.Move(draft, Path.Combine(state, "url"), overwrite: true);
+        try
+        {
+            var draft = Path.Combine(state, "url.new");
+            File.WriteAllText(draft, url);
+            File.Move(draft, Path.Combine(state, "url"), overwrite: true);
+        }
+        catch (IOException full)
+        {
+            // Guests need the node even when the host's disk is full.
+            log.Warn($"the address of this node could not be saved: {full.Message}. Free some space there; until then, commands find the "
+                + "node only at its socket, as root");
+        }
     }
 }

@@ -1,4 +1,8 @@
 using System.ComponentModel;
+using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Linux.Rings;
 
 namespace OvirtSpm.SpmNode.Composition;
 
@@ -91,4 +95,6 @@ sealed class NodeOptions
 
     /// <summary>R31: how long a write behind the end of its volume is held before it fails with ENOSPC.</summary>
     public double HoldLimitSeconds { get; set; } = 20;
+
+    public DomainAddress Domain() => new(Lun!, SectorSize, Devices);
 }

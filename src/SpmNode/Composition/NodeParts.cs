@@ -37,8 +37,14 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
     /// <summary>Follows the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 
-    /// <summary>Null where nobody looks after the paths to the storage.</summary>
-    public BlockDomain.Paths.PathWatch? Paths { get; init; }
+    /// <summary>Runs until the node has stopped.</summary>
+    public Func<CancellationToken, Task> Background { get; init; } = _ => Task.CompletedTask;
+
+    /// <summary>A volume's path, for hooks; null where a volume has none until it is active.</summary>
+    public Func<VolumeReply, Task<string?>>? PathOf { get; init; }
+
+    /// <summary>Rehearses a takeover and a commit in memory, see <see cref="TakeoverWarmup"/>.</summary>
+    public Func<PoolFence, TimeProvider, Task<bool>> WarmUpCommit { get; init; } = (_, _) => Task.FromResult(true);
 
     /// <summary>Null where guests open files themselves.</summary>
     public DataPathReply? DataPath { get; init; }

@@ -17,11 +17,11 @@ namespace OvirtSpm.SpmNode.Composition;
 /// </remarks>
 static class TakeoverWarmup
 {
-    const string Name = "warmup";
+    public const string Name = "warmup";
     const int Sector = 512;
 
     /// <returns>Whether the whole way was walked.</returns>
-    public static async Task<bool> RunAsync(TimeProvider clock, IChoice choice)
+    public static async Task<bool> RunAsync(TimeProvider clock, IChoice choice, Func<PoolFence, TimeProvider, Task<bool>> commit)
     {
         var geometry = LeaseGeometry.For(Sector, 1 << 20);
         var area = new MemoryArea(2 * geometry.AlignBytes);
@@ -32,40 +32,14 @@ static class TakeoverWarmup
         await keeper.JoinAsync(CancellationToken.None);
         var lease = new ResourceLease(area, geometry.AlignBytes, geometry, Name, Name, keeper, clock, choice);
         var committed = await lease.AcquireAsync(new AcquireOptions(), CancellationToken.None) is AcquireOutcome.Acquired acquired
-            && await CommitAsync(new PoolFence(acquired.LeaseVersion, margin => lease.MayWrite(acquired.LeaseVersion, margin), TimeSpan.Zero, clock), clock);
+            && await commit(
+                new PoolFence(acquired.LeaseVersion, margin => lease.MayWrite(acquired.LeaseVersion, margin), TimeSpan.Zero, clock), clock);
         await lease.ReleaseAsync();
         await keeper.LeaveAsync();
         return committed;
     }
 
-    static async Task<bool> CommitAsync(PoolFence fence, TimeProvider clock)
-    {
-        var pv = new MemoryArea(16 << 20);
-        var options = new VgCreateOptions
-        {
-            Name = Name,
-            VgUuid = LvmUuid.FromRandomBytes([.. Enumerable.Repeat((byte)1, LvmUuid.Length)]),
-            PvUuid = LvmUuid.FromRandomBytes([.. Enumerable.Repeat((byte)2, LvmUuid.Length)]),
-            ExtentSizeBytes = 1 << 20,
-            MetadataAreaBytes = 1 << 20,
-        };
-        await VolumeGroupFormat.CreateAsync(pv, options, DateTimeOffset.UnixEpoch, Name);
-        if (await MetadataStore.OpenAsync([pv], clock, Name) is not OpenOutcome.Opened { Store: var store }
-            || await store.TakeOverAsync(fence) is not TakeOverOutcome.TakenOver)
-        {
-            return false;
-        }
-        var worker = new PoolWorker(store, fence, clock, new PoolCounters());
-        var running = worker.RunAsync();
-        var id = LvmUuid.FromRandomBytes([.. Enumerable.Repeat((byte)3, LvmUuid.Length)]);
-        var made = await worker.SubmitAsync("create", draft => draft.CreateLinear("v", id, 1, [], DateTimeOffset.UnixEpoch, Name));
-        var grown = await worker.SubmitAsync("extend", draft => draft.Extend("v", 2));
-        worker.StopAccepting();
-        await running;
-        return made is PoolResult.Done && grown is PoolResult.Done;
-    }
-
-    sealed class MemoryArea(int bytes) : ILeaseArea, IPvArea
+    public sealed class MemoryArea(int bytes) : ILeaseArea, IPvArea
     {
         readonly byte[] content = new byte[bytes];
 

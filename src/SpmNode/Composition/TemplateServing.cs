@@ -19,7 +19,7 @@ static class TemplateServing
         var asked = CacheOrder.Read(order);
         // Whoever started this process does not listen any more when it answers.
         var log = new LineLog((_, text) => File.AppendAllText(Path.ChangeExtension(asked.Socket, ".log"), $"{NodeLog.ForPeople(DateTime.UtcNow, text)}\n"));
-        var sources = LocalAccess.Ports(Environment.MachineName, LunAccess.Scratch.Value).Templates;
+        var sources = LocalPlace.Ports(Environment.MachineName, CommandPorts.Scratch.Value).Templates;
         return CacheServer.RunAsync(asked, sources, new UnixVolumeServer(), ThisHost.BootClock, log, async () =>
         {
             // Guests that read from a process that was killed wait for this.

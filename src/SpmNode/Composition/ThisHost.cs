@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Reflection;
+using OvirtSpm.CommonPool.Hooks;
 using OvirtSpm.Leases;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Composition;
 
@@ -13,6 +15,10 @@ static class ThisHost
     public static readonly TimeProvider BootClock = new BootTimeProvider();
 
     public static readonly IChoice Choice = new SystemChoice();
+
+    /// <param name="warn">Null for a command, which warns on stderr.</param>
+    public static IHooks Hooks(Action<string>? warn = null) =>
+        new HookFolder(warn ?? (text => Console.Error.WriteLine($"spm: warning: {text}")), BootClock);
 
     /// <summary>What other hosts may know this one by: of every interface that is up, without loopback and what counts on one cable only.</summary>
     public static IEnumerable<IPAddress> Addresses() => NetworkInterface.GetAllNetworkInterfaces().Where(one => one.OperationalStatus == OperationalStatus.Up)

@@ -52,7 +52,8 @@ static class VolumeGroupParts
         var volumes = new VolumeGroupHost(domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice, Counters(node, domain, space), log) { Paths = paths };
         return new KindParts(volumes, guests, growth.Refusals)
         {
-            Space = space, Paths = paths, DataPath = way.Describe(), Guard = () => GuardHolds(options, domain, activator, log),
+            Space = space, Background = paths.RunAsync, WarmUpCommit = CommitWarmup.RunAsync, DataPath = way.Describe(),
+            Guard = () => GuardHolds(options, domain, activator, log),
         };
     }
 

@@ -61,7 +61,7 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
         var held = new OfflineLease(ground, name, membership, lease);
         try
         {
-            await OfflineHost.AdoptAsync(ground, membership);
+            await ground.AdoptActivationsAsync(membership);
             held.Version = await held.AcquireAsync(ports, wait, !onlyFromTheDead, stop);
             return held;
         }

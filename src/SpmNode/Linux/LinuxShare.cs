@@ -231,7 +231,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         {
             besideOvirt ??= OvirtLocalLock.Share(Path);
         }
-        return Lun.Open(At(path), readOnly, sectorSize);
+        return new ControlDevice(ControlDevice.OpenDevice(At(path), readOnly, sectorSize));
     }
 
     public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long mostBytes) => VolumeFile.Open(At(path), readOnly, sectorSize, mostBytes);

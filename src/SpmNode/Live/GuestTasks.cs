@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hooks;
 using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
@@ -96,7 +97,7 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
     public async Task<ActivateVolumeReply> PrepareMigrationAsync(string reference)
     {
         var all = await host.Volumes.ReadAsync();
-        var disk = SnapshotList.Top(FileTable.Find(reference, all), all, "is not prepared for a migration");
+        var disk = SnapshotList.Top(VolumeLookup.Find(reference, all), all, "is not prepared for a migration");
         return await hooks.ActivateAsync(disk.Name, host.Node(), _ => host.Find(disk.Uuid) is not null, () => host.Volumes.StandByAsync(disk.Name), CancellationToken.None);
     }
 

@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
@@ -88,7 +89,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     {
         var open = chain.Images.Select(image => $"{VolumeOf(image)?.ToString() ?? $"'{image.Path}'"} ({image.Format})").ToList();
         var first = chain.Images.Select(VolumeOf).First(volume => volume is not null);
-        var volumes = SnapshotList.ChainOf(FileTable.Find($"{first}", all), all);
+        var volumes = SnapshotList.ChainOf(VolumeLookup.Find($"{first}", all), all);
         var known = volumes.Select(volume => $"{volume.Uuid} ({(volume.Slot?.Format == VolumeFormat.Raw ? "raw" : "qcow2")})").ToList();
         return open.SequenceEqual(known) ? new LiveDisk(volumes, chain) : throw Refusal.Conflict(
             $"the chain of guest '{Name}' differs from the pool's. QEMU has {string.Join(" on ", open)}; "

@@ -1,3 +1,4 @@
+using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Live;
 using OvirtSpm.Contracts;
@@ -12,7 +13,7 @@ sealed class WorkCheck(LiveHost host)
     /// <returns>The disks that a request names; of a merge the upper volume.</returns>
     public static List<VolumeInfo> Named(GuestWork asked, IReadOnlyList<VolumeInfo> all)
     {
-        var named = (asked.Disks ?? []).Select(disk => FileTable.Find(disk ?? "", all)).ToList();
+        var named = (asked.Disks ?? []).Select(disk => VolumeLookup.Find(disk ?? "", all)).ToList();
         if (named.GroupBy(volume => volume.Uuid).FirstOrDefault(same => same.Count() > 1) is { } twice)
         {
             throw Refusal.Invalid($"volume {twice.Key} is specified twice.");

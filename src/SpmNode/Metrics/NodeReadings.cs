@@ -1,3 +1,8 @@
+using OvirtSpm.Activation;
+using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Api;
+using OvirtSpm.Volumes.Sizes;
+
 namespace OvirtSpm.SpmNode.Metrics;
 
 /// <summary>What a node can say about itself at the moment somebody looks; each gauge is taken from one of these.</summary>
@@ -36,4 +41,8 @@ public sealed record NodeReadings(
     int? PeersUnreachable = null);
 
 /// <summary>Paths to one device of the domain.</summary>
-public sealed record PathReading(string Device, int Usable, int Failed);
+public sealed record PathReading(string Device, int Usable, int Failed)
+{
+    public static PathReading Of(MultipathReply device) =>
+        new(device.Name, device.Paths.Count(path => path.Usable), device.Paths.Count(path => !path.Usable));
+}

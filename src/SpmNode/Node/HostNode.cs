@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.BlockDomain.Paths;
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
+using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Events;
 using OvirtSpm.SpmNode.Guests;
@@ -80,9 +80,6 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
 
     /// <summary>Who closes it; null when nobody does.</summary>
     public SleepWatch? SleepWatch { get; set; }
-
-    /// <summary>Null where nobody looks after the paths to the storage.</summary>
-    public PathWatch? Paths { get; init; }
 
     /// <summary>Null where no work is done on running guests.</summary>
     public TaskRecovery? LiveWork { get; set; }

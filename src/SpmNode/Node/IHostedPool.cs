@@ -20,6 +20,9 @@ interface IHostedPool : ITakeover
     /// <summary>What is wrong or weak with the storage, as this host sees it.</summary>
     IEnumerable<WarningReply> Warnings { get; }
 
+    /// <summary>The domain's multipath devices; null where paths are not monitored.</summary>
+    IReadOnlyList<MultipathReply>? Multipaths => null;
+
     /// <summary>Asked once for each term.</summary>
     ILeadingPool PoolOf(ITerm term);
 

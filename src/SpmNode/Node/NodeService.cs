@@ -7,6 +7,7 @@ using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Events;
 using OvirtSpm.SpmNode.Guests;
+using OvirtSpm.SpmNode.Live;
 using OvirtSpm.SpmNode.Tasks;
 
 namespace OvirtSpm.SpmNode.Node;
@@ -73,7 +74,7 @@ sealed class NodeService : INodeService
             Ground.Timing.IoTimeout.TotalSeconds, Ground.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name, Ground.Timing.FailoverBound.TotalSeconds,
             node.Counters.Commits, node.Counters.Requests, node.Counters.StaleWrites,
             node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
-            node.Paths?.Current.Select(device => device.Describe()).ToList(),
+            node.Volumes.Multipaths,
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath);
     }

@@ -29,6 +29,7 @@ sealed class VolumeGroupHost(
     /// <summary>Null where nobody looks after the paths to the storage.</summary>
     public PathWatch? Paths { get; init; }
 
+    public IReadOnlyList<MultipathReply>? Multipaths => Paths?.Current.Select(device => device.Describe()).ToList();
     public GuestService Guests => guests;
 
     public PoolCounters Counters => counters;

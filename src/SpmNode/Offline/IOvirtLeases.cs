@@ -22,25 +22,3 @@ interface IOvirtLeases : IHostIds
     /// <summary>R8, as for a pool of ours.</summary>
     Task WhenAllWritesReturnedAsync();
 }
-
-/// <summary>Those of a domain on a LUN.</summary>
-sealed class LunLeases(StorageDomain domain) : IOvirtLeases
-{
-    public string Path => domain.Lun.Path;
-
-    public ILeaseArea Ids => domain.Ids;
-
-    public LeaseTiming Timing => domain.Timing;
-
-    public string Lockspace => domain.Lockspace;
-
-    public LeaseGeometry Geometry => domain.Geometry;
-
-    public ILeaseArea Leases => domain.Leases;
-
-    public long SpmLeaseOffset => domain.SpmLeaseOffset;
-
-    public bool TryLockHostId(int hostId) => domain.Lun.TryLock(domain.IdsOffset + Geometry.HostIdOffset(hostId), domain.Lun.SectorSize);
-
-    public Task WhenAllWritesReturnedAsync() => domain.Lun.WhenAllWritesReturnedAsync();
-}

@@ -15,7 +15,7 @@ static class OfflineHost
         var renewal = membership.Keeper!.RunAsync(renewing.Token);
         try
         {
-            await AdoptAsync(domain, membership);
+            await domain.AdoptActivationsAsync(membership);
             return await act(domain, membership);
         }
         finally
@@ -23,15 +23,6 @@ static class OfflineHost
             renewing.Cancel();
             await renewal;
             await membership.LeaveAsync();
-        }
-    }
-
-    /// <summary>What a killed verb of this machine left in the activation map of its host id.</summary>
-    public static async Task AdoptAsync(IControlArea ground, Membership membership)
-    {
-        if (ground is PoolDomain domain)
-        {
-            await new ActivationMaps(domain, membership.Identity.HostId, membership.Identity.MapOwner).AdoptAsync(membership.Generation);
         }
     }
 }

@@ -66,7 +66,7 @@ static class OfflineJoin
     /// <summary>R11: an id whose activation map is another machine's, or cannot be believed, is not adopted. There are others.</summary>
     static async Task<bool> MayUseMapAsync(IControlArea ground, HostIdentity identity)
     {
-        var own = await ActivationMaps.ReadAsync(ground, identity.HostId);
+        var own = await StoredActivations.ReadAsync(ground, identity.HostId);
         if (!own.IsReadable)
         {
             throw Refusal.Damaged(

@@ -7,13 +7,12 @@ namespace OvirtSpm.SpmNode.Offline;
 
 /// <summary>One of the two domains of a move.</summary>
 /// <param name="Path">What the user called it.</param>
-sealed record MoveEnd(string Path, Func<Task<Guid>> IdentifyAsync, Func<OfflinePorts, bool, CancellationToken, Task<OfflinePool>> OpenAsync)
+/// <param name="Storage">Closed with it.</param>
+sealed record MoveEnd(
+    string Path, IDisposable Storage, Func<Task<Guid>> IdentifyAsync, Func<OfflinePorts, bool, CancellationToken, Task<OfflinePool>> OpenAsync)
+    : IDisposable
 {
-    public static MoveEnd Of(ILun lun) => new(
-        lun.Path, async () => (await StorageDomain.OpenAnyAsync(lun)).Uuid, (ports, wait, stop) => OfflinePool.OpenAsync(lun, ports, wait, stop));
-
-    public static MoveEnd Of(IShare share) => new(
-        share.Path, async () => (await FileStorage.OpenAsync(share)).Uuid, (ports, wait, stop) => OfflinePool.OpenAsync(share, ports, wait, stop));
+    public void Dispose() => Storage.Dispose();
 }
 
 /// <summary>Moves a volume between two domains, as the SPM of both for as long as that takes.</summary>

@@ -27,33 +27,7 @@ sealed class OfflinePool : IStoragePool
 
     /// <param name="wait">When the SPM does not answer, wait until it is proven dead.</param>
     /// <exception cref="Refusal">A living SPM (named with its URL), no free offline host id, or a domain that cannot be believed.</exception>
-    public static async Task<OfflinePool> OpenAsync(ILun lun, OfflinePorts ports, bool wait, CancellationToken stop)
-    {
-        var domain = await PoolDomain.OpenAsync(lun);
-        return await OpenAsync(
-            domain, ports, wait, (fence, membership) => SpmTerm.BeginAsync(domain, fence, ports.WallClock, membership.Identity.Name, new PoolCounters()),
-            async (term, membership) =>
-            {
-                var maps = new ActivationMaps(domain, membership.Identity.HostId, membership.Identity.MapOwner);
-                await maps.AdoptAsync(membership.Generation);
-                return new BlockStoragePool((SpmTerm)term, maps, membership, ports.Imager(domain), ports.Choice, ports.WallClock, new PoolCounters(), Log(ports));
-            }, stop);
-    }
-
-    /// <inheritdoc cref="OpenAsync(ILun, OfflinePorts, bool, CancellationToken)"/>
-    public static async Task<OfflinePool> OpenAsync(IShare share, OfflinePorts ports, bool wait, CancellationToken stop)
-    {
-        var domain = await FileDomain.OpenAsync(share);
-        return await OpenAsync(
-            domain, ports, wait, (fence, _) => FileTerm.BeginAsync(domain, fence, ports.WallClock),
-            (term, membership) =>
-            {
-                var space = FileSpace.Of((FileTerm)term);
-                return Task.FromResult<ILeadingPool>(new FileStoragePool((FileTerm)term, space, new VolumeUses(share), membership, ports.Imager(space), ports.Choice, ports.WallClock, Log(ports)));
-            }, stop);
-    }
-
-    static async Task<OfflinePool> OpenAsync(
+    public static async Task<OfflinePool> OpenAsync(
         IControlArea ground, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin,
         Func<ITerm, Membership, Task<ILeadingPool>> lead, CancellationToken stop)
     {
@@ -90,8 +64,6 @@ sealed class OfflinePool : IStoragePool
         await writing;
         await spm.DisposeAsync();
     }
-
-    static LineLog Log(OfflinePorts ports) => new((_, line) => ports.Say(line));
 
     /// <summary>R23: not beside a host that has no record of ours, unless it is proven dead.</summary>
     static async Task RefuseStrangersAsync(

@@ -1,7 +1,9 @@
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
+using OvirtSpm.SpmNode.Linux;
 
 namespace OvirtSpm.SpmNode.Offline;
 
@@ -13,4 +15,6 @@ sealed record OfflinePorts(
 {
     /// <summary>Ends a verb that was stopped (Ctrl-Z) while it led a pool on files: its successor waits for its locks. Null: nothing does.</summary>
     public Func<IKillTimer>? KillTimer { get; init; }
+
+    public LineLog Log => new((_, line) => Say(line));
 }

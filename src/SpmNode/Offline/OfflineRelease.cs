@@ -35,7 +35,7 @@ static class OfflineRelease
                 throw Refusal.Conflict($"{lun.Path}: {What}: oVirt does not support domains with this sector or extent size.");
             }
             await new DomainUse(domain, ports.BootClock).RefuseWhenUsedAsync(What, wait, stop);
-            await using var ended = await OfflinePool.OpenAsync(lun, ports, wait, stop);
+            await using var ended = await OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
         }
         using var last = open();
         await HandBackAsync(last, ports, wait, stop);

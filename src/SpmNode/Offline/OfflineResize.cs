@@ -30,7 +30,7 @@ static class OfflineResize
             var domain = await PoolDomain.OpenAsync(lun);
             await PrepareAsync(lun, domain, domain.Group);
             await new DomainUse(domain, ports.BootClock).RefuseWhenUsedAsync(What, wait: false, stop, mayWait: false);
-            await using var ended = await OfflinePool.OpenAsync(lun, ports, wait: false, stop);
+            await using var ended = await OfflineStoragePool.LeadAsync(lun, ports, wait: false, stop);
         }
         using var last = open();
         var mine = await PoolDomain.OpenAsync(last);

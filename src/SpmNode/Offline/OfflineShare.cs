@@ -1,4 +1,5 @@
 using OvirtSpm.CommonPool.Images;
+using OvirtSpm.CommonPool.Terms;
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
 using OvirtSpm.Volumes.Foreign;
@@ -32,7 +33,22 @@ sealed class OfflineShare(Func<IShare> open, OfflinePorts ports, bool wait) : IS
         await pool.Pool.ExportVolumeAsync(reference, path, format, progress, stop);
     }
 
+    /// <summary>Becomes the SPM of the domain.</summary>
+    public static async Task<OfflinePool> LeadAsync(IShare share, OfflinePorts ports, bool wait, CancellationToken stop)
+    {
+        var domain = await FileDomain.OpenAsync(share);
+        return await OfflinePool.OpenAsync(
+            domain, ports, wait, (fence, _) => FileTerm.BeginAsync(domain, fence, ports.WallClock),
+            (term, membership) =>
+            {
+                var space = FileSpace.Of((FileTerm)term);
+                return Task.FromResult<ILeadingPool>(new FileStoragePool(
+                    (FileTerm)term, space, new VolumeUses(share), membership, ports.Imager(space), ports.Choice, ports.WallClock,
+                    ports.Log));
+            }, stop);
+    }
+
     public ValueTask DisposeAsync() => reader.DisposeAsync();
 
-    Task<OfflinePool> OpenAsync(CancellationToken stop) => OfflinePool.OpenAsync(open(), ports, wait, stop);
+    Task<OfflinePool> OpenAsync(CancellationToken stop) => LeadAsync(open(), ports, wait, stop);
 }

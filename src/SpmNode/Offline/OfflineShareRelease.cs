@@ -69,7 +69,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         {
             await new ShareUse(before.Storage, before, ports.BootClock).RefuseWhenUsedAsync(What, wait, stop);
         }
-        await using (await OfflinePool.OpenAsync(open(), ports, wait, stop))
+        await using (await OfflineShare.LeadAsync(open(), ports, wait, stop))
         {
             // It has brought to its end what was open.
         }

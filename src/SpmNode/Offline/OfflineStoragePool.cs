@@ -1,5 +1,6 @@
 using OvirtSpm.BlockDomain;
 using OvirtSpm.BlockPool;
+using OvirtSpm.BlockPool.Terms;
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.UserLeases;
 using OvirtSpm.Contracts;
@@ -22,7 +23,7 @@ sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStor
         var view = await reader.ViewAsync();
         var volume = VolumeOf(view, request);
         Check(view, volume, request);
-        await using var pool = await OfflinePool.OpenAsync(lun, ports, wait, stop);
+        await using var pool = await OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
         try
         {
             return await pool.AskAsync(Pinned(request, volume), progress, stop);
@@ -33,6 +34,22 @@ sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStor
             object done = request is DeleteVolumeRequest ? new DeleteVolumeReply(volume.Name, volume.AllocatedBytes, (await reader.ViewAsync()).Group.Seqno) : VolumeReply.Merged(volume.Name);
             return (TReply)done;
         }
+    }
+
+    /// <summary>Becomes the SPM of the domain.</summary>
+    public static async Task<OfflinePool> LeadAsync(ILun lun, OfflinePorts ports, bool wait, CancellationToken stop)
+    {
+        var domain = await PoolDomain.OpenAsync(lun);
+        return await OfflinePool.OpenAsync(
+            domain, ports, wait,
+            (fence, membership) => SpmTerm.BeginAsync(domain, fence, ports.WallClock, membership.Identity.Name, new PoolCounters()),
+            async (term, membership) =>
+            {
+                var maps = new ActivationMaps(domain, membership.Identity.HostId, membership.Identity.MapOwner);
+                await maps.AdoptAsync(membership.Generation);
+                return new BlockStoragePool(
+                    (SpmTerm)term, maps, membership, ports.Imager(domain), ports.Choice, ports.WallClock, new PoolCounters(), ports.Log);
+            }, stop);
     }
 
     public ValueTask DisposeAsync()

@@ -33,5 +33,5 @@ sealed class OfflineTransfer(ILun lun, OfflinePorts ports, bool wait) : IFileTra
         return ValueTask.CompletedTask;
     }
 
-    Task<OfflinePool> OpenAsync(CancellationToken stop) => OfflinePool.OpenAsync(lun, ports, wait, stop);
+    Task<OfflinePool> OpenAsync(CancellationToken stop) => OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
 }

@@ -9,6 +9,28 @@ static class Output
     /// <param name="to">stdout unless given.</param>
     public static void WriteJson<T>(T value, TextWriter? to = null) => (to ?? Console.Out).WriteLine(JsonSerializer.Serialize(value, WireJson.Options));
 
+    public static void Say<T>(bool asJson, T reply, string sentence)
+    {
+        if (asJson)
+        {
+            Output.WriteJson(reply);
+        }
+        else
+        {
+            Console.Out.WriteLine(sentence);
+        }
+    }
+
+    public static bool Confirm()
+    {
+        if (Console.IsInputRedirected)
+        {
+            return false;
+        }
+        Console.Error.Write("Proceed? [y/N] ");
+        return Console.ReadLine()?.Trim() is "y" or "Y" or "yes";
+    }
+
     /// <returns>The exit code.</returns>
     public static int Report(CheckReport report, bool asJson)
     {

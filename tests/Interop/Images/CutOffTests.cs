@@ -1,6 +1,7 @@
 using System.Globalization;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.Volumes.Foreign;
 
 namespace OvirtSpm.Interop.Images;
@@ -61,7 +62,7 @@ public sealed class CutOffTests
 
     static async Task<SourceCheck> ReadAsync(string path, DiskFormat format)
     {
-        using var file = LunAccess.OpenImage(path);
+        using var file = ImageFile.Open(path);
         return await SourceHeader.ReadAsync(file, format);
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.Interop.Images;
@@ -10,7 +11,7 @@ static class ImageAgreement
     public static async Task<ImageEnd> HoldsAsync(QemuImages qemu, string path)
     {
         var (report, _) = await qemu.CheckAsync(path);
-        using var image = LunAccess.OpenImage(path);
+        using var image = ImageFile.Open(path);
         var end = await Qcow2End.FindAsync(image);
         Assert.Equal(report!.Value.GetProperty("image-end-offset").GetInt64(), end.EndOffset);
 

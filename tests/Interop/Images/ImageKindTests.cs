@@ -1,4 +1,5 @@
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.Interop.Images;
@@ -66,7 +67,7 @@ public sealed class ImageKindTests
         await qemu.WriteAsync(path, "write -P 7 5368643584 64k");
         await ImageAgreement.HoldsAsync(qemu, path);
 
-        using var image = LunAccess.OpenImage(path);
+        using var image = ImageFile.Open(path);
         Assert.Equal(["dirty0", "another bitmap"], (await Qcow2Bitmaps.ReadAsync(await Qcow2Image.OpenAsync(image))).Select(bitmap => bitmap.Name));
     }
 
@@ -88,13 +89,13 @@ public sealed class ImageKindTests
 
         File.Delete(qemu.PathOf("base"));
         File.Delete(data);
-        using (var image = LunAccess.OpenImage(top))
+        using (var image = ImageFile.Open(top))
         {
             var opened = await Qcow2Image.OpenAsync(image);
             Assert.Equal((qemu.PathOf("base"), "qcow2"), (opened.Extensions.BackingFile, opened.Extensions.BackingFormat));
             Assert.Equal(3, (await Qcow2End.FindAsync(image)).Reads);
         }
-        using (var image = LunAccess.OpenImage(split))
+        using (var image = ImageFile.Open(split))
         {
             Assert.Equal(data, (await Qcow2Image.OpenAsync(image)).Extensions.DataFile);
             Assert.Equal(3, (await Qcow2End.FindAsync(image)).Reads);

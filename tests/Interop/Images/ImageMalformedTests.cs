@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.Interop.Images;
@@ -44,7 +45,7 @@ public sealed class ImageMalformedTests
             var path = await qemu.CreateAsync(name, options, "1000M");
             var theirs = await qemu.InfoAsync(path);
             var specific = theirs.GetProperty("format-specific").GetProperty("data");
-            using var area = LunAccess.OpenImage(path);
+            using var area = ImageFile.Open(path);
             var ours = (await Qcow2Image.OpenAsync(area)).Header;
             Assert.Equal(theirs.GetProperty("virtual-size").GetInt64(), ours.VirtualSizeBytes);
             Assert.Equal(theirs.GetProperty("cluster-size").GetInt32(), ours.ClusterBytes);
@@ -62,7 +63,7 @@ public sealed class ImageMalformedTests
 
     static async Task<Qcow2Refused?> RefusalAsync(string path)
     {
-        using var area = LunAccess.OpenImage(path);
+        using var area = ImageFile.Open(path);
         try
         {
             await Qcow2Image.OpenAsync(area);

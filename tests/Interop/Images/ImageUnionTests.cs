@@ -1,4 +1,5 @@
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.Interop.Images;
@@ -74,14 +75,14 @@ public sealed class ImageUnionTests
 
     static async Task<long> SaidAsync(string upper, string lower, long capacity)
     {
-        using var above = LunAccess.OpenImage(upper);
-        using var below = LunAccess.OpenImage(lower);
+        using var above = ImageFile.Open(upper);
+        using var below = ImageFile.Open(lower);
         return await Qcow2Union.EndAsync(above, below, capacity);
     }
 
     static async Task<long> EndAsync(string path)
     {
-        using var file = LunAccess.OpenImage(path);
+        using var file = ImageFile.Open(path);
         return (await Qcow2End.FindAsync(file)).EndOffset;
     }
 }

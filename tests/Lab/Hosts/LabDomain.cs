@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.FilePool;
+using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.Lab.Hosts;
@@ -29,8 +30,8 @@ internal sealed class LabDomain
     {
         var uuid = Guid.NewGuid();
         var (domain, parent) = (new LabDomain(share, $"{uuid}"), Directory.CreateDirectory(share.Run.At($"made-{uuid}")).FullName);
-        var place = await LunAccess.CreateInDirectoryAsync(parent, new FileDomainOptions(uuid, IoTimeoutSeconds: 1, Type: "NFS", Source: "server:/"));
-        await using (var pool = LunAccess.OpenOfflinePool(place, wait: false))
+        var place = await DirectoryKind.CreateAsync(parent, new FileDomainOptions(uuid, IoTimeoutSeconds: 1, Type: "NFS", Source: "server:/"));
+        await using (var pool = StorageKinds.Find(place).OpenOffline(wait: false))
         {
             var below = await pool.AskAsync(new CreateVolumeRequest(domain.Below, null, 64 << 20, "cow", "below"));
             await domain.ToolAsync("qemu-io", "-c", "write -q -P 1 0 2M", FileOf(place, below));
@@ -88,7 +89,7 @@ internal sealed class LabDomain
     /// <summary>Another host takes a copy over and works on. The disk reads as before, and every volume is whole or was never there.</summary>
     public async Task SucceedAsync(string copy)
     {
-        await using var pool = LunAccess.OpenOfflinePool(copy, wait: true);
+        await using var pool = StorageKinds.Find(copy).OpenOffline(wait: true);
         await pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1 << 20, "cow", "after"));
         var volumes = await pool.AskAsync(new ListVolumesRequest());
         Assert.All(volumes, volume => Assert.True(volume is { State: "ready", Problems: [] }, $"{copy}: {volume}"));

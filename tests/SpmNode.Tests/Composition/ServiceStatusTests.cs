@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting.Systemd;
+using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.Tests.Doubles;
 
@@ -12,7 +13,8 @@ public sealed class ServiceStatusTests
         var (systemd, lun) = (new Systemd(IsEnabled: true), Path.Combine(Path.GetTempPath(), $"late-{Guid.NewGuid():n}"));
         try
         {
-            var waiting = new ServiceStatus(systemd, new ListLogger()).AwaitAsync(() => LunAccess.WhyMissing(lun), default);
+            var waiting = new ServiceStatus(systemd, new ListLogger()).AwaitAsync(() => NodeHost.WhyMissing(() => StorageKinds.Find(lun)),
+                default);
             Assert.False(waiting.IsCompleted);
             Assert.Equal([$"STATUS=waiting for its LUN: {lun} does not exist"], systemd.Told);
             File.WriteAllText(lun, "");

@@ -22,7 +22,7 @@ public sealed class HookedDomainTests
         hooks.Add("after/10", $"flock --nonblock '{mount.Path}/.spm/lock' true || exit 9\nnote after $SPM_VERB $SPM_PATH\ntest -z \"$SPM_PATH\" || test \"$SPM_VERB\" = delete || test -e \"$SPM_PATH\"");
         var domain = new OfflineLocal(
             () => Task.FromResult<ILocalStore>(BtrfsStore.Read(mount.Path, mount.Beside("kept"))), async stop => await BtrfsStore.OpenAsync(mount.Path, null, stop, mount.Beside("kept")),
-            LocalAccess.Ports("host", Path.GetDirectoryName(mount.Path)!), hooks.Runner);
+            LocalPlace.Ports("host", Path.GetDirectoryName(mount.Path)!), hooks.Runner);
         var volume = $"{Guid.NewGuid()}";
         var request = new CreateVolumeRequest(volume, null, 1 << 20, "raw", "disk");
 

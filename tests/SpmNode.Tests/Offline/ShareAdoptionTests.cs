@@ -1,6 +1,8 @@
 using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Machine;
 
 namespace OvirtSpm.SpmNode.Tests.Offline;
 
@@ -17,7 +19,7 @@ public sealed class ShareAdoptionTests
     {
         using var share = await OvirtShare.CreateAsync(type);
         var before = share.Snapshot();
-        await using (var reader = LunAccess.OpenReader(share.Path))
+        await using (var reader = StorageKinds.Find(share.Path).OpenReader())
         {
             Assert.Equal("old", Assert.Single(await reader.AskAsync(new ListVolumesRequest())).Alias);
             Assert.False((await reader.AskAsync(new GetDomainRequest())).Adopted);
@@ -26,20 +28,20 @@ public sealed class ShareAdoptionTests
         }
         Assert.Equal(before, share.Snapshot());
 
-        await LunAccess.AdoptDirectoryAsync(share.Path, Quick, default);
+        await new DirectoryPlace(share.Path).AdoptAsync(Quick, default);
         var made = $"{Guid.NewGuid()}";
-        await using (var pool = LunAccess.OpenOfflinePool(share.Path, wait: false))
+        await using (var pool = StorageKinds.Find(share.Path).OpenOffline(wait: false))
         {
             await pool.AskAsync(new CreateVolumeRequest(made, null, 1 << 20, "raw", "new"));
         }
-        Assert.True(await LunAccess.ReleaseDirectoryAsync(share.Path, wait: false, default));
+        Assert.True(await new DirectoryPlace(share.Path).ReleaseAsync(wait: false, default));
 
         var after = share.Snapshot();
         // Versions of leases only grow, for sanlock, too. Where oVirt has none, none are left.
         string[] leases = type == "NFS" ? ["dom_md/ids", "dom_md/leases"] : [];
         Assert.Equal(before.Where(file => !leases.Contains(file.Key)).ToHashSet(), after.Where(file => !leases.Contains(file.Key) && before.ContainsKey(file.Key)).ToHashSet());
         Assert.Equal(["", "", ".lease", ".meta"], after.Keys.Except(before.Keys).Select(file => Path.GetFileName(file).Replace(made, "", StringComparison.Ordinal)).Select(name => Guid.TryParse(name, out _) ? "" : name).Order());
-        Assert.False(await LunAccess.ReleaseDirectoryAsync(share.Path, wait: false, default));
+        Assert.False(await new DirectoryPlace(share.Path).ReleaseAsync(wait: false, default));
     }
 
     [Fact]
@@ -50,7 +52,7 @@ public sealed class ShareAdoptionTests
         // .NET takes flock for it, as oVirt does.
         using (new FileStream(share.At("dom_md/ids"), FileMode.Open, FileAccess.Read, FileShare.None))
         {
-            var refusal = await Assert.ThrowsAsync<Refusal>(() => LunAccess.AdoptDirectoryAsync(share.Path, Quick, default));
+            var refusal = await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).AdoptAsync(Quick, default));
             Assert.Contains("oVirt manages this domain", refusal.Message, StringComparison.Ordinal);
         }
         Assert.Equal(before, share.Snapshot());
@@ -61,7 +63,7 @@ public sealed class ShareAdoptionTests
     {
         using var share = await OvirtShare.CreateAsync("NFS");
         await share.HoldAsync(3);
-        var refusal = await Assert.ThrowsAsync<Refusal>(() => LunAccess.AdoptDirectoryAsync(share.Path, Quick, default));
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).AdoptAsync(Quick, default));
         Assert.Equal(RefusalCode.Conflict, refusal.Code);
         Assert.Contains("host id 3 ('vdsm-host')", refusal.Message, StringComparison.Ordinal);
         Assert.False(File.Exists(share.At("dom_md/spm.conf")));
@@ -72,14 +74,14 @@ public sealed class ShareAdoptionTests
     public async Task What_an_interrupted_release_left_is_removed_by_the_next_and_does_not_hinder_an_adoption()
     {
         using var share = await OvirtShare.CreateAsync("LOCALFS");
-        await LunAccess.AdoptDirectoryAsync(share.Path, Quick, default);
+        await new DirectoryPlace(share.Path).AdoptAsync(Quick, default);
         File.Delete(share.At("dom_md/spm.conf"));
 
-        await LunAccess.AdoptDirectoryAsync(share.Path, Quick, default);
+        await new DirectoryPlace(share.Path).AdoptAsync(Quick, default);
         Assert.True(File.Exists(share.At("dom_md/spm.conf")));
         File.Delete(share.At("dom_md/spm.conf"));
 
-        Assert.True(await LunAccess.ReleaseDirectoryAsync(share.Path, wait: false, default));
+        Assert.True(await new DirectoryPlace(share.Path).ReleaseAsync(wait: false, default));
         Assert.Equal(["ids", "inbox", "leases", "metadata", "outbox", "xleases"], Directory.EnumerateFileSystemEntries(share.At("dom_md")).Select(Path.GetFileName).Order());
     }
 
@@ -87,22 +89,22 @@ public sealed class ShareAdoptionTests
     public async Task A_domain_is_removed_as_a_whole_but_not_while_a_program_has_a_disk_of_it_open()
     {
         using var share = await OvirtShare.CreateAsync("LOCALFS");
-        await LunAccess.AdoptDirectoryAsync(share.Path, Quick, default);
+        await new DirectoryPlace(share.Path).AdoptAsync(Quick, default);
         using (var guest = SpmNode.Linux.VolumeFile.Open(share.At($"images/{OvirtShare.Image}/{OvirtShare.Volume}"), readOnly: false, 512, 0))
         {
             Assert.True(guest.TryLock());
-            var refusal = await Assert.ThrowsAsync<Refusal>(() => LunAccess.RemoveDirectoryAsync(share.Path, yes: true, wait: false, default));
+            var refusal = await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).RemoveAsync(yes: true, wait: false, default));
             Assert.Contains($"volume {OvirtShare.Volume} is open in a program", refusal.Message, StringComparison.Ordinal);
         }
-        Assert.Equal(RefusalCode.Conflict, (await Assert.ThrowsAsync<Refusal>(() => LunAccess.RemoveDirectoryAsync(share.Path, yes: false, wait: false, default))).Code);
+        Assert.Equal(RefusalCode.Conflict, (await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).RemoveAsync(yes: false, wait: false, default))).Code);
         Assert.True(File.Exists(share.At($"images/{OvirtShare.Image}/{OvirtShare.Volume}")));
-        await LunAccess.RemoveDirectoryAsync(share.Path, yes: true, wait: false, default);
+        await new DirectoryPlace(share.Path).RemoveAsync(yes: true, wait: false, default);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Path.GetDirectoryName(share.Path)!));
 
         // A command that was killed while it deleted is repeated with the name that is gone.
-        Assert.False(await LunAccess.FinishRemovalAsync(share.Path));
+        Assert.False(await new DirectoryKind().FinishRemovalAsync(new(share.Path)));
         Directory.CreateDirectory(Path.Combine(Path.GetDirectoryName(share.Path)!, $".spm-removed-{OvirtShare.Uuid}", "images"));
-        Assert.True(await LunAccess.FinishRemovalAsync(share.Path + "/"));
+        Assert.True(await new DirectoryKind().FinishRemovalAsync(new(share.Path + "/")));
         Assert.Empty(Directory.EnumerateFileSystemEntries(Path.GetDirectoryName(share.Path)!));
     }
 }

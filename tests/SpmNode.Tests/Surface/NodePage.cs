@@ -1,11 +1,14 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text.RegularExpressions;
+using OvirtSpm.Activation;
 using OvirtSpm.BlockDomain;
 using OvirtSpm.SpmNode.Cluster;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Demo;
 using OvirtSpm.SpmNode.Metrics;
 using OvirtSpm.Tests.Doubles;
+using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 
@@ -31,10 +34,11 @@ static partial class NodePage
             using var page = new MetricsPage(meter);
             using var metrics = new NodeMetrics(meter);
             // The node joins its parts to the meter: a part that is new has its metrics here without being named above.
+            var options = new NodeOptions { HostId = 1, Name = "n", State = state, RunDirectory = state, Sleep = "none" };
+            var address = new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80"));
             NodeComposition.CreateNode(
-                new NodeOptions { HostId = 1, Name = "n", State = state, RunDirectory = state, Sleep = "none" },
-                domain, parts => VolumeGroupParts.Create(parts, domain), new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80")),
-                metrics, new ListLogger(), out _, out _, page);
+                new NodeServices(options, new(address), metrics, page, new HashSet<int>(), new ListLogger()), domain,
+                parts => VolumeGroupParts.Create(parts, domain));
             metrics.Readings = () => new NodeReadings(
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
                 Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0);

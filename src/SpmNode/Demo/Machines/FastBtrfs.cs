@@ -1,5 +1,8 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.LocalPool;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux.Btrfs;
+using OvirtSpm.SpmNode.Machine;
 using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Demo.Machines;
@@ -12,13 +15,13 @@ sealed class FastBtrfs : IFastDisk
 
     public string Folder { get; }
 
-    public DomainPlace.Local Domain => new(LocalDomain.Btrfs, Folder);
+    public LocalPlace Domain => new BtrfsPlace(Folder);
 
     /// <param name="disk">Is this one's from here on.</param>
     public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
     {
         var made = new FastBtrfs(disk, run.At("fast"));
-        await LocalAccess.CreateBtrfsAsync(made.Folder, disk.Path, run.At("kept"));
+        await BtrfsDomain.CreateAsync(made.Folder, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false, run.At("kept")));
         return made;
     }
 

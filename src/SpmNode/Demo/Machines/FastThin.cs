@@ -1,6 +1,9 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.LocalPool;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux.Thin;
+using OvirtSpm.SpmNode.Machine;
 using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Demo.Machines;
@@ -19,7 +22,7 @@ sealed class FastThin : IFastDisk
 
     public string Folder { get; }
 
-    public DomainPlace.Local Domain => new(LocalDomain.Thin, DomainPlace.VolumeGroup + group);
+    public LocalPlace Domain => new ThinPlace(group);
 
     /// <param name="disk">Is this one's from here on.</param>
     public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
@@ -27,7 +30,7 @@ sealed class FastThin : IFastDisk
         var made = new FastThin(disk, RunDirectory.Prefix + $"{ProcessIdentity.Own}".Replace(' ', '-'), run.At("fast"));
         try
         {
-            await LocalAccess.CreateThinAsync(made.group, disk.Path);
+            await ThinDomain.CreateAsync(made.group, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false));
             await made.MountAsync();
             return made;
         }
@@ -46,7 +49,7 @@ sealed class FastThin : IFastDisk
             if (ProcessIdentity.TryParse(name[RunDirectory.Prefix.Length..].Replace('-', ' ')) is { IsAlive: false }
                 && (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "pv_name", name)).Trim().Split('\n') is [var only] && only.StartsWith("/dev/loop", StringComparison.Ordinal))
             {
-                await LocalAccess.DiscardThinAsync(name);
+                await ThinDomain.DiscardAsync(name);
                 told($"removed volume group {name}, left by an earlier run");
             }
         }
@@ -73,14 +76,14 @@ sealed class FastThin : IFastDisk
     public async ValueTask DisposeAsync()
     {
         await HostTool.AskAsync("mount", "umount", "-q", Folder);
-        await LocalAccess.DiscardThinAsync(group);
+        await ThinDomain.DiscardAsync(group);
         disk.Dispose();
     }
 
     /// <summary>A file system in a volume of the domain, for overlays.</summary>
     async Task MountAsync()
     {
-        await using var pool = LocalAccess.Open(Domain);
+        await using var pool = Domain.Open();
         var volume = await pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, FolderBytes, "raw", "overlays"));
         var device = (await pool.ActivateAsync(volume.Volume, readOnly: false, CancellationToken.None)).Socket;
         await HostTool.RunAsync("e2fsprogs", "mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", device);

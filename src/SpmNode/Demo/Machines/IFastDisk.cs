@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Demo.Machines;
 /// <summary>A disk of this host with a domain on it, for <see cref="MachinesDemo"/>. Disposing takes it away, whatever is on it.</summary>
 interface IFastDisk : IAsyncDisposable
 {
-    DomainPlace.Local Domain { get; }
+    LocalPlace Domain { get; }
 
     /// <summary>A directory on the same disk, for machines as people have them without a domain.</summary>
     string Folder { get; }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Processes;
 using OvirtSpm.SpmNode.Terminal;
 
@@ -34,7 +35,7 @@ static class MachinesDemo
         IDemoView view = new PlainView();
         if (kind == LocalDomain.Thin)
         {
-            if (!LocalAccess.HasDeviceMapper)
+            if (DeviceMapper.TryOpen() is null)
             {
                 throw Refusal.Unavailable("this kernel has no device-mapper, which LVM needs: run the demo on a host or in a virtual machine that has it. '--kind btrfs' shows the same here.");
             }
@@ -82,7 +83,7 @@ static class MachinesDemo
         view.Say("the same with their disks on this host");
         loads.Add(await shared.CountAsync("template and homes", () => OverlaysAsync(shared.Path, fast.Folder, template, stop)));
 
-        await using var pool = LocalAccess.Open(fast.Domain);
+        await using var pool = fast.Domain.Open();
         await pool.AskAsync(new AddTemplateRequest($"{Guid.NewGuid()}", $"file://{template}", "qcow2", "template"), stop: stop);
         var began = Stopwatch.GetTimestamp();
         var fetch = await shared.CountAsync("the single fetch", () => pool.AskAsync(new FetchTemplateRequest("template"), stop: stop));

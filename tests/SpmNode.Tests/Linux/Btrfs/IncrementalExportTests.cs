@@ -206,7 +206,7 @@ public sealed class IncrementalExportTests
     }
 
     static LocalStoragePool Pool(BtrfsMount mount, ILocalStore store, IDiskFiles files) =>
-        new(store, LocalAccess.Ports("host", Path.GetDirectoryName(mount.Path)!) with { Files = files });
+        new(store, LocalPlace.Ports("host", Path.GetDirectoryName(mount.Path)!) with { Files = files });
 
     /// <summary>8 MiB of data on a larger disk.</summary>
     static async Task<(string Volume, string Path)> DiskAsync(LocalStoragePool pool, BtrfsMount mount)

@@ -1,4 +1,4 @@
-namespace OvirtSpm.SpmNode.Cli;
+namespace OvirtSpm.SpmNode.Composition;
 
 /// <summary>What <c>spm domain adopt --json</c> prints.</summary>
 /// <param name="Adopted">It may be led by nodes of ours.</param>

@@ -1,4 +1,3 @@
-using System.Diagnostics.Metrics;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.CommonPool;
@@ -16,52 +15,34 @@ using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>The process of a node on this host's own disks.</summary>
-static class LocalHost
+/// <summary>A local domain in a node: the node owns it while it runs, so there is no lease and no election.</summary>
+/// <param name="store">Closed with the runtime.</param>
+sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRuntime
 {
-    public static async Task<int> RunAsync(NodeOptions options, DomainPlace.Local place, ServiceStatus service, ILogger log, CancellationToken stop)
+    readonly LocalNode node = Compose(services.Options, store, services.Address.Value, services.Metrics, services.Page, services.Log);
+
+    public INodeService Service => node;
+
+    public void Announce(EndPoint listening)
     {
-        using var listener = NodeHost.Listen(options.Listen);
-        var address = NodeAddress.Of(options.AdvertiseUrl, (IPEndPoint)listener.LocalEndPoint!);
-        await using var store = await LocalAccess.OwnAsync(place, address.Url, stop);
         if (Environment.GetEnvironmentVariable("SPM_SANDBOXED") == "1")
         {
-            log.Warn("spm-node.service prevents this node from unpacking containers and from linking volumes with --now. Move the settings "
-                + "to /etc/spm/NAME.json, and enable spm-local@NAME.service instead");
+            services.Log.Warn("spm-node.service prevents this node from unpacking containers and from linking volumes with --now. Move the "
+                + "settings to /etc/spm/NAME.json, and enable spm-local@NAME.service instead");
         }
-        var meter = new Meter(NodeMetrics.MeterName);
-        using var page = new MetricsPage(meter);
-        using var metrics = new NodeMetrics(meter);
-        var node = Compose(options, store, address, metrics, page, log);
-        using var life = new NodeLife(
-            () =>
-            {
-                NodeHost.WriteUrl(options.State, address.Url);
-                log.Say($"node '{options.Name}' of the domain at {store.Place}, API at {address.Url}");
-            },
-            ending => node.RunAsync(service.Ready, ending), [ended => service.RunAsync(node, ended), StartupMemory.GiveBackAsync], NodeHost.ClientPatience);
-        using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
-        await using var app = ApiServer.Build(listener, node, life, new ApiDoors(
-            new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
-            [options.Name!, new Uri(address.Url).Host, .. ThisHost.Names()], local?.Listener, audit: NodeLog.OpenAudit()));
-        using var stopping = app.Lifetime.ApplicationStopping.Register(service.Stopping);
-        try
-        {
-            await life.RunAsync(app, stop);
-        }
-        finally
-        {
-            File.Delete(Path.Combine(options.State, "url"));
-        }
-        return 0;
+        services.Log.Say($"node '{services.Options.Name}' of the domain at {store.Place}, API at {services.Address.Value.Url}");
     }
+
+    public Task RunAsync(Action ready, CancellationToken stop) => node.RunAsync(ready, stop);
+
+    public ValueTask DisposeAsync() => store.DisposeAsync();
 
     static LocalNode Compose(NodeOptions options, ILocalStore store, NodeAddress address, NodeMetrics metrics, MetricsPage page, ILogger log)
     {
         var sockets = SocketPlace.Of(options, store.Uuid);
         NodeParts.PrepareSockets(options, sockets);
         var (clock, history) = (ThisHost.BootClock, new LocalHistory(options.Name!, ThisHost.BootClock));
-        var (ports, refusals) = (LocalAccess.Ports(options.Name!, sockets), new GrowthRefusals(clock) { History = history });
+        var (ports, refusals) = (LocalPlace.Ports(options.Name!, sockets), new GrowthRefusals(clock) { History = history });
         LocalNode? node = null;
         ActiveVolumeReply? Find(VolumeKey volume) => volume.Domain == store.Uuid ? node!.Status().Active.FirstOrDefault(active => active.Volume == $"{volume.Volume}") : null;
         var guests = new GuestService(
@@ -74,7 +55,7 @@ static class LocalHost
         var space = new SpaceMonitor(clock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         node = new LocalNode(
             store, new LocalStoragePool(store, ports), guests, refusals, space, history, (options.Name!, address.Url), page.Read, new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
-            HostHooks.Of(log.Warn));
+            ThisHost.Hooks(log.Warn));
         metrics.Readings = () => new NodeReadings(
             Web.HostLook.Leading, 0, null, node.Seen.Space.FreeBytes, node.Seen.Volumes, 0, false, SizeBytes: node.Seen.Space.SizeBytes, ReserveBytes: node.Seen.Space.ReserveBytes,
             SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level, GuestsOnStorageError: guests.OnStorageError.Count());
