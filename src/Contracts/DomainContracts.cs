@@ -46,5 +46,9 @@ static class LocalDomain
 {
     public const string Btrfs = "btrfs", Thin = "thin";
 
+    public const string NoChains =
+        "on local storage a snapshot is a separate volume. Take one with 'spm volume create --parent DISK', "
+            + "or back the disk up with 'spm volume export'; the guest can keep running.";
+
     public static bool Is(string kind) => kind is Btrfs or Thin;
 }

@@ -7,9 +7,7 @@ namespace OvirtSpm.LocalPool;
 /// <summary>Answers what only reads, whoever owns the store.</summary>
 static class LocalReader
 {
-    public const string NoChains =
-        "on local storage a snapshot is a separate volume. Take one with 'spm volume create --parent DISK', "
-            + "or back the disk up with 'spm volume export'; the guest can keep running.";
+    public const string NoChains = LocalDomain.NoChains;
 
     public static RequestHandlers HandlersOf(ILocalStore store, string host, ITemplateSources templates) => new RequestHandlers { Otherwise = request => Refuse(request, store) }
         .On(async (ListVolumesRequest _) =>

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.LocalPool;
 
 namespace OvirtSpm.SpmNode.Api;
 
@@ -10,7 +9,7 @@ static class GuestTaskRoutes
 {
     public static void Map(WebApplication app, INodeService node)
     {
-        IGuestTasks Tasks() => node.GuestTasks ?? throw Refusal.Unsupported(LocalReader.NoChains);
+        IGuestTasks Tasks() => node.GuestTasks ?? throw Refusal.Unsupported(LocalDomain.NoChains);
 
         app.MapGet("/v1/guest-tasks", () => node.GuestTasks?.List() ?? []);
         app.MapPost("/v1/guest-tasks", (GuestWork work, HttpRequest http) =>
