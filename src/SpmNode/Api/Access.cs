@@ -31,7 +31,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         {
             return next(context);
         }
-        return RouteRoles.Of(context.Request.Method, route) switch
+        return route.Metadata.GetMetadata<RequiredRole>()?.Least switch
         {
             Role.None => next(context),
             { } least when context.Connection.ClientCertificate is not null => AskMemberAsync(least, context, next),

@@ -9,12 +9,12 @@ static class AccessRoutes
 {
     public static void Map(WebApplication app, INodeService node, IRemoteAuth? auth)
     {
-        app.MapGet("/v1/authority/key", (HttpContext http) =>
+        app.MapGet("/v1/authority/key", Role.Member, (HttpContext http) =>
             // Root reads the file; everybody else would only carry it away.
             Access.CallerOf(http) is not { Role: Role.Member } ? throw new Refusal(RefusalCode.Denied,
                 "the CA key is only sent to hosts of the pool.")
             : auth?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the pool's CA key."));
-        app.MapPost("/v1/authority/renew", (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(
+        app.MapPost("/v1/authority/renew", Role.Admin, (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(
             node, http, "access ca --renew", auth?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
     }
 }

@@ -11,5 +11,6 @@ namespace OvirtSpm.SpmNode.Api;
 static class ApiDocument
 {
     public static void Map(WebApplication app) =>
-        app.MapGet("/openapi.json", () => Results.Stream(typeof(ApiDocument).Assembly.GetManifestResourceStream("openapi.json")!, "application/json"));
+        app.MapGet("/openapi.json", Role.None, () =>
+            Results.Stream(typeof(ApiDocument).Assembly.GetManifestResourceStream("openapi.json")!, "application/json"));
 }

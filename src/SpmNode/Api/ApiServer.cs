@@ -107,14 +107,14 @@ static class ApiServer
 
     static void MapReading(WebApplication app, INodeService node)
     {
-        app.MapGet("/v1/status", (HttpRequest http) =>
+        app.MapGet("/v1/status", Role.Viewer, (HttpRequest http) =>
         {
             var status = node.Status();
             return status with { PassesOn = status.LeaderUrl is { Length: > 0 } leader && ForwarderOf(leader, http) is not null };
         });
-        app.MapGet("/v1/hosts", node.HostsAsync);
-        app.MapGet("/metrics", () => Results.Text(node.Metrics(), "text/plain; version=0.0.4; charset=utf-8"));
-        app.MapGet("/healthz", () =>
+        app.MapGet("/v1/hosts", Role.Viewer, node.HostsAsync);
+        app.MapGet("/metrics", Role.Metrics, () => Results.Text(node.Metrics(), "text/plain; version=0.0.4; charset=utf-8"));
+        app.MapGet("/healthz", Role.None, () =>
         {
             var status = node.Status();
             return status.LeaseMarginSeconds > 0
@@ -125,24 +125,25 @@ static class ApiServer
 
     static void MapLocal(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/events", (EventNotice notice) => node.Take(notice));
-        app.MapPost("/v1/volumes/{volume}/activate", (string volume, bool? readOnly, bool? exclusive) =>
+        app.MapPost("/v1/events", Role.Member, (EventNotice notice) => node.Take(notice));
+        app.MapPost("/v1/volumes/{volume}/activate", Role.Operator, (string volume, bool? readOnly, bool? exclusive) =>
             node.ActivateAsync(volume, readOnly ?? false, exclusive ?? false));
-        app.MapPost("/v1/volumes/{volume}/deactivate", (string volume, bool? force) => node.DeactivateAsync(volume, force ?? false));
-        app.MapGet("/v1/guests", node.Guests);
-        app.MapPost("/v1/guests", (WatchGuestRequest request) => node.WatchGuestAsync(request));
-        app.MapDelete("/v1/guests/{name}", (string name) => node.ForgetGuestAsync(name));
+        app.MapPost("/v1/volumes/{volume}/deactivate", Role.Operator, (string volume, bool? force) =>
+            node.DeactivateAsync(volume, force ?? false));
+        app.MapGet("/v1/guests", Role.Viewer, node.Guests);
+        app.MapPost("/v1/guests", Role.Operator, (WatchGuestRequest request) => node.WatchGuestAsync(request));
+        app.MapDelete("/v1/guests/{name}", Role.Operator, (string name) => node.ForgetGuestAsync(name));
     }
 
     static void MapHosts(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/handover", (HandOverRequest request, HttpRequest http) =>
+        app.MapPost("/v1/handover", Role.Member, (HandOverRequest request, HttpRequest http) =>
             AtLeaderAsync(node, http, () => Noted(node, http, $"host handover{(request.To is { } to ? $" to '{to}'" : "")}: {request.Why ?? "no reason given"}", node.Hosts.HandOverAsync(request))));
-        app.MapPost("/v1/handover/notice", (HandOverNotice notice) => node.Hosts.HearAsync(notice));
-        app.MapPost("/v1/hosts/{host}/wishes", async (string host, HostWishesRequest request, HttpRequest http) =>
+        app.MapPost("/v1/handover/notice", Role.Member, (HandOverNotice notice) => node.Hosts.HearAsync(notice));
+        app.MapPost("/v1/hosts/{host}/wishes", Role.Admin, async (string host, HostWishesRequest request, HttpRequest http) =>
             await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http) : Results.Ok(await Noted(node, http, Wish(host, request), node.Hosts.WishAsync(request))));
-        app.MapPost("/v1/rekey", (HttpRequest http) => Noted(node, http, "host rekey", node.Hosts.RekeyAsync()));
-        app.MapPost("/v1/hosts/{host}/confirm-dead", (string host, ConfirmDeadRequest request, HttpRequest http) =>
+        app.MapPost("/v1/rekey", Role.Admin, (HttpRequest http) => Noted(node, http, "host rekey", node.Hosts.RekeyAsync()));
+        app.MapPost("/v1/hosts/{host}/confirm-dead", Role.Admin, (string host, ConfirmDeadRequest request, HttpRequest http) =>
             AtLeaderAsync(node, http, () => Noted(node, http, $"host confirm-dead '{host}'", node.Hosts.ConfirmDeadAsync(host, request))));
     }
 

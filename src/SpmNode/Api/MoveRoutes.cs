@@ -14,11 +14,12 @@ static class MoveRoutes
 
     public static void Map(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/departures", (DepartureRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
+        app.MapPost("/v1/departures", Role.Mover, (DepartureRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
             node, http, () => ApiServer.Noted(node, http, $"volume move '{request.Volume}' to another pool", node.Transfers.BeginDepartureAsync(request)),
             reply => reply.Transfer is null ? Results.Ok(reply) : Results.Created($"/v1/transfers/{reply.Transfer}", reply)));
-        app.MapGet("/v1/transfers/{transfer}/volumes/{volume}/content", (string transfer, Guid volume, HttpContext http) => ApiServer.AtLeaderAsync(
-            node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http), _ => Results.Empty));
+        app.MapGet("/v1/transfers/{transfer}/volumes/{volume}/content", Role.Mover, (string transfer, Guid volume, HttpContext http) =>
+            ApiServer.AtLeaderAsync(
+                node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http), _ => Results.Empty));
     }
 
     static Task<long> SendAsync(Departure departure, Guid volume, HttpContext http) => TransferRoutes.SendAsync(

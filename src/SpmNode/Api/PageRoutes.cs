@@ -14,11 +14,12 @@ static class PageRoutes
         var readings = new LiveReadings(new NodeSight(node, doors.Others), TimeProvider.System);
         // Of no use to programs: they have the rest of the API.
         var page = app.MapGroup("").ExcludeFromDescription();
-        page.MapGet("/", (HttpContext http) => PageFiles.SendAsync(http, PageFiles.Start));
-        page.MapGet("/page/{file}", (HttpContext http, string file) => PageFiles.SendAsync(http, file));
-        page.MapGet("/v1/live", (HttpContext http) => LiveStream.SendAsync(http, readings, Introduce(http), () => MayLookAsync(http, doors.People)));
+        page.MapGet("/", Role.None, (HttpContext http) => PageFiles.SendAsync(http, PageFiles.Start));
+        page.MapGet("/page/{file}", Role.None, (HttpContext http, string file) => PageFiles.SendAsync(http, file));
+        page.MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
+            LiveStream.SendAsync(http, readings, Introduce(http), () => MayLookAsync(http, doors.People)));
         // The token comes as in every request, and was checked when this is reached.
-        page.MapPost("/v1/session", (HttpContext http) =>
+        page.MapPost("/v1/session", Role.Viewer, (HttpContext http) =>
         {
             if (Access.TokenOf(http.Request) is { } token)
             {
@@ -26,7 +27,7 @@ static class PageRoutes
             }
             return Results.NoContent();
         });
-        page.MapDelete("/v1/session", (HttpContext http) =>
+        page.MapDelete("/v1/session", Role.None, (HttpContext http) =>
         {
             PageCookie.Forget(http);
             return Results.NoContent();

@@ -9,10 +9,12 @@ static class TaskRoutes
 {
     public static void Map(WebApplication app, INodeService node)
     {
-        app.MapGet("/v1/tasks", (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.List())));
-        app.MapGet("/v1/tasks/{task}", (string task, double? wait, HttpRequest http) =>
+        app.MapGet("/v1/tasks", Role.Viewer, (HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.List())));
+        app.MapGet("/v1/tasks/{task}", Role.Viewer, (string task, double? wait, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => node.Tasks.GetAsync(task, Wait(wait))));
-        app.MapDelete("/v1/tasks/{task}", (string task, HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.Cancel(task))));
+        app.MapDelete("/v1/tasks/{task}", Role.Mover, (string task, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.Cancel(task))));
     }
 
     public static bool IsAsync(HttpRequest http) => http.Headers["Prefer"].Any(value => value?.Contains("respond-async", StringComparison.OrdinalIgnoreCase) == true);

@@ -16,24 +16,26 @@ static class TransferRoutes
 
     public static void Map(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/uploads", (UploadRequest request, HttpRequest http) =>
+        app.MapPost("/v1/uploads", Role.Operator, (UploadRequest request, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(node, http, $"volume import '{request.Volume?.Alias ?? request.Volume?.Volume}'", node.Transfers.BeginUploadAsync(request)), Created));
-        app.MapPost("/v1/volumes/{volume}/downloads", (string volume, string? request, string? since, HttpRequest http) =>
+        app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, (string volume, string? request, string? since, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(node, http, $"volume export '{volume}'", node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
-        app.MapGet("/v1/transfers/{transfer}", (string transfer, HttpRequest http) =>
+        app.MapGet("/v1/transfers/{transfer}", Role.Mover, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Transfers.Get(transfer))));
-        app.MapPost("/v1/transfers/{transfer}/finish", (string transfer, HttpRequest http) =>
+        app.MapPost("/v1/transfers/{transfer}/finish", Role.Mover, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => node.Transfers.FinishAsync(transfer)));
-        app.MapDelete("/v1/transfers/{transfer}", (string transfer, HttpRequest http) =>
+        app.MapDelete("/v1/transfers/{transfer}", Role.Operator, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.Cancel(transfer))));
-        app.MapGet("/v1/transfers/{transfer}/extents", (string transfer, HttpRequest http) => ApiServer.AtLeaderAsync(
+        app.MapGet("/v1/transfers/{transfer}/extents", Role.Operator, (string transfer, HttpRequest http) => ApiServer.AtLeaderAsync(
             node, http, async () => (await node.Transfers.Download(transfer).RunsAsync(http.HttpContext.RequestAborted)).Select(run => new ExtentReply(run.Start, run.Length, run.Zero, run.Same ? true : null))));
-        app.MapPatch("/v1/transfers/{transfer}/content", (string transfer, UploadChange change, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => ChangeAsync(node.Transfers, transfer, change, http.HttpContext.RequestAborted)));
-        app.MapPut("/v1/transfers/{transfer}/content", (string transfer, HttpRequest http) =>
+        app.MapMethods("/v1/transfers/{transfer}/content", ["PATCH"], Role.Operator,
+            (string transfer, UploadChange change, HttpRequest http) =>
+                ApiServer.AtLeaderAsync(node, http, () => ChangeAsync(node.Transfers, transfer, change, http.HttpContext.RequestAborted)));
+        app.MapMethods("/v1/transfers/{transfer}/content", ["PUT"], Role.Operator, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => PutAsync(node.Transfers, transfer, http)));
-        app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], (string transfer, HttpContext http) => ApiServer.AtLeaderAsync(
-            node, http.Request, () => SendAsync(node.Transfers.Download(transfer), http), _ => Results.Empty));
+        app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator, (string transfer, HttpContext http) =>
+            ApiServer.AtLeaderAsync(
+                node, http.Request, () => SendAsync(node.Transfers.Download(transfer), http), _ => Results.Empty));
         MoveRoutes.Map(app, node);
     }
 

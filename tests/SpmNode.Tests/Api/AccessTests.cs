@@ -3,21 +3,12 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Tests.Surface;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 
 public sealed class AccessTests
 {
     readonly ScriptedCallers callers = new();
-
-    /// A route that no line of the table names is closed to everybody.
-    [Fact]
-    public async Task Every_route_names_a_role()
-    {
-        var routes = (await ServedRoute.AllAsync()).Select(route => $"{route.Method} {route.Path}").Order().ToList();
-        Assert.Equal(routes, RouteRoles.All.Order());
-    }
 
     [Fact]
     public async Task A_method_in_small_letters_is_the_same_method()
@@ -83,7 +74,7 @@ public sealed class AccessTests
         Assert.Equal(HttpStatusCode.OK, (await http.GetAsync("/v1/volumes")).StatusCode);
     }
 
-    sealed class ScriptedCallers : ICallers
+    internal sealed class ScriptedCallers : ICallers
     {
         public Caller? Caller { get; set; }
 

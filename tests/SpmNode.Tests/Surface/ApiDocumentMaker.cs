@@ -101,8 +101,8 @@ static partial class ApiDocumentMaker
         var (method, path) = (context.Description.HttpMethod!, $"/{context.Description.RelativePath}");
         var row = RowOf($"{method} {path}");
         var meaning = Plain(row["meaning"]);
-        var role = RouteRoles.Of(method, new RouteEndpoint(_ => Task.CompletedTask, Microsoft.AspNetCore.Routing.Patterns.RoutePatternFactory.Parse(path), 0, null, null))
-            ?? throw new InvalidOperationException($"'{method} {path}' has no role in RouteRoles.");
+        var role = context.Description.ActionDescriptor.EndpointMetadata.OfType<RequiredRole>().SingleOrDefault()?.Least
+            ?? throw new InvalidOperationException($"'{method} {path}' declares no role.");
         operation.OperationId = NameOf(method, path);
         operation.Tags = new HashSet<OpenApiTagReference> { new(GroupOf(path), context.Document) };
         operation.Summary = Clause().Match(meaning).Value;

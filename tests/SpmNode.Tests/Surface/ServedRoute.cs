@@ -10,7 +10,7 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 /// <summary>One method on one path of the API, as the built application has it.</summary>
 /// <param name="Body">The type it reads from JSON; null when it reads none, or does not say.</param>
 /// <param name="IsDescribed">For programs; false where only the page at / asks it.</param>
-sealed partial record ServedRoute(string Method, string Path, Type? Body, bool IsDescribed = true)
+sealed partial record ServedRoute(string Method, string Path, Type? Body, bool IsDescribed = true, Role? Least = null)
 {
     public static async Task<IReadOnlyList<ServedRoute>> AllAsync()
     {
@@ -26,7 +26,8 @@ sealed partial record ServedRoute(string Method, string Path, Type? Body, bool I
     public override string ToString() => Unnamed($"{Method} {Path}");
 
     static IEnumerable<ServedRoute> Of(RouteEndpoint endpoint) => (endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? ["ANY"]).Select(method => new ServedRoute(
-        method, endpoint.RoutePattern.RawText!, endpoint.Metadata.GetMetadata<IAcceptsMetadata>()?.RequestType, endpoint.Metadata.GetMetadata<IExcludeFromDescriptionMetadata>() is null));
+        method, endpoint.RoutePattern.RawText!, endpoint.Metadata.GetMetadata<IAcceptsMetadata>()?.RequestType,
+        endpoint.Metadata.GetMetadata<IExcludeFromDescriptionMetadata>() is null, endpoint.Metadata.GetMetadata<RequiredRole>()?.Least));
 
     [GeneratedRegex(@"\{[^}]*\}")]
     private static partial Regex Parameter();
