@@ -1,5 +1,7 @@
+using System.Threading.Channels;
 using Microsoft.Win32.SafeHandles;
 using OvirtSpm.SpmNode.Roles;
+using Tmds.DBus.Protocol;
 
 namespace OvirtSpm.SpmNode.Linux;
 
@@ -18,49 +20,80 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
 
     public async Task<ISleepManager> ConnectAsync(CancellationToken stop)
     {
-        var connection = await LimitedAsync(limit => DBusConnection.OpenAsync(address, limit), stop);
+        var first = address.Split(';')[0];
+        // The lock is a file descriptor, which only a Unix socket can pass.
+        if (!first.StartsWith("unix:", StringComparison.Ordinal) || (Value(first, "path=") ?? Value(first, "abstract=")) is not [_, ..])
+        {
+            throw new IOException($"'{address}' is not the address of a local bus; the usual one is unix:path={DefaultSocket}");
+        }
+        var held = new Held(new DBusConnection(first), who);
         try
         {
-            // Before the lock: a sleep that begins between the two is then heard of.
-            await LimitedAsync(limit => connection.CallAsync(
-                DBusConnection.ToBus("AddMatch", $"type='signal',sender='{Name}',path='{Path}',interface='{Manager}',member='{Prepare}'"), limit), stop);
-            return new Held(connection, who);
+            await LimitedAsync(held.ListenAsync(), "AddMatch", stop);
+            return held;
         }
-        catch
+        catch (Exception failed)
         {
-            connection.Dispose();
-            throw;
+            held.Dispose();
+            if (failed.InnerException is not DBusConnectFailedException refused)
+            {
+                throw;
+            }
+            throw new IOException(Value(first, "path=") is ['/', ..] path && !File.Exists(path)
+                ? $"{path} does not exist: D-Bus is not running" : $"{address}: {refused.Message}", refused);
         }
     }
 
-    static async Task<T> LimitedAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken stop)
+    static string? Value(string address, string key) =>
+        address["unix:".Length..].Split(',').FirstOrDefault(part => part.StartsWith(key, StringComparison.Ordinal))?[key.Length..];
+
+    static async Task LimitedAsync(Task call, string member, CancellationToken stop)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(AnswerLimit);
         try
         {
-            return await ask(limit.Token);
+            await call.WaitAsync(AnswerLimit, stop);
         }
-        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        catch (TimeoutException)
         {
             throw new IOException($"no response within {AnswerLimit.TotalSeconds:0} s");
         }
+        catch (DBusExceptionBase failed)
+        {
+            throw failed is DBusErrorReplyException reply ? new IOException($"{member}: {reply.ErrorMessage}", failed) : Lost(failed);
+        }
     }
+
+    static IOException Lost(Exception failed) => new($"the connection to the bus was lost: {failed.GetBaseException().Message}", failed);
 
     sealed class Held(DBusConnection connection, string who) : ISleepManager
     {
+        readonly Channel<bool> signals = Channel.CreateUnbounded<bool>();
         SafeFileHandle? held;
+
+        /// <summary>Subscribes before the lock is taken, so that a sleep that begins in between is noticed.</summary>
+        public async Task ListenAsync()
+        {
+            await connection.ConnectAsync();
+            var rule = new MatchRule { Type = MessageType.Signal, Sender = Name, Path = Path, Interface = Manager, Member = Prepare };
+            await connection.AddMatchAsync(rule, ReadSignal, Hear, emitOnCapturedContext: false, ObserverFlags.EmitOnConnectionFailed);
+        }
 
         public async Task InhibitAsync(CancellationToken stop)
         {
-            var inhibit = new DBusMessage(DBusMessage.Call, 0)
+            var call = RequestLockAsync();
+            try
             {
-                Destination = Name, Path = Path, Interface = Manager, Member = "Inhibit",
-                Signature = "ssss", Body = DBusMessage.Strings("sleep", who, "handing over the storage pool manager role", "delay"),
-            };
-            await LimitedAsync(limit => connection.CallAsync(inhibit, limit), stop);
-            held?.Dispose();
-            held = connection.TakeDescriptor();
+                await LimitedAsync(call, "Inhibit", stop);
+            }
+            catch
+            {
+                // A lock that arrives late must not delay sleep until it is finalized.
+                _ = call.ContinueWith(late => late.Result.Dispose(),
+                    CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+                throw;
+            }
+            LetGo();
+            held = await call;
         }
 
         public void LetGo()
@@ -71,20 +104,46 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
 
         public async Task<bool> NextAsync(CancellationToken stop)
         {
-            while (true)
-            {
-                // Addressed to us alone, a signal comes past the match, from anybody; logind tells everybody.
-                if (await connection.NextSignalAsync(stop) is { Member: Prepare, Interface: Manager, Destination: null, Signature: "b", Body: [var sleeps, ..] })
-                {
-                    return sleeps != 0;
-                }
-            }
+            // Throws the exception that the channel was completed with.
+            await signals.Reader.WaitToReadAsync(stop);
+            return await signals.Reader.ReadAsync(stop);
         }
 
         public void Dispose()
         {
             LetGo();
             connection.Dispose();
+        }
+
+        /// <remarks>Anybody can address a signal to this client; logind broadcasts its own.</remarks>
+        static bool? ReadSignal(Message signal, object? state) =>
+            signal is { DestinationIsSet: false, SignatureAsString: "b" } ? signal.GetBodyReader().ReadBool() : null;
+
+        void Hear(Notification<bool?> heard)
+        {
+            if (heard.IsCompletion)
+            {
+                signals.Writer.TryComplete(Lost(heard.CompletionReason));
+            }
+            else if (heard.Value is { } sleeps)
+            {
+                signals.Writer.TryWrite(sleeps);
+            }
+        }
+
+        /// <remarks>The library receives descriptors with MSG_CMSG_CLOEXEC, so child processes do not inherit the lock.</remarks>
+        async Task<SafeFileHandle> RequestLockAsync() =>
+            await connection.CallMethodAsync(InhibitCall(), static (reply, _) => reply.GetBodyReader().ReadHandle<SafeFileHandle>());
+
+        MessageBuffer InhibitCall()
+        {
+            using var writer = connection.GetMessageWriter();
+            writer.WriteMethodCallHeader(Name, Path, Manager, "Inhibit", "ssss");
+            writer.WriteString("sleep");
+            writer.WriteString(who);
+            writer.WriteString("handing over the storage pool manager role");
+            writer.WriteString("delay");
+            return writer.CreateMessage();
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
 using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.SpmNode.Roles;
 
 namespace OvirtSpm.Interop.Sleep;
 
@@ -32,6 +33,51 @@ public sealed class SleepTests
         Assert.False(await manager.NextAsync(Stop));
         Assert.True(await manager.NextAsync(Stop));
         Assert.Single(logind.Held);
+    }
+
+    [Fact]
+    public async Task A_child_process_does_not_inherit_the_lock()
+    {
+        await using var bus = await PrivateBus.StartAsync();
+        await using var logind = await FakeLogind.StartAsync(bus);
+        using var manager = await new LogindSleep(bus.Address, "spm test").ConnectAsync(Stop);
+        await manager.InhibitAsync(Stop);
+        using var child = Process.Start(new ProcessStartInfo("cat") { RedirectStandardInput = true })!;
+        // Closing its input ends the child.
+        await using var input = child.StandardInput;
+        Assert.Single(logind.Held);
+        manager.LetGo();
+        await NodeCluster.WaitAsync("the lock is let go", () => Task.FromResult(logind.Held.Length == 0));
+        Assert.False(child.HasExited);
+    }
+
+    [Fact]
+    public async Task A_restarted_logind_is_still_heard()
+    {
+        await using var bus = await PrivateBus.StartAsync();
+        using var manager = await new LogindSleep(bus.Address, "spm test").ConnectAsync(Stop);
+        foreach (var sleeps in new[] { true, false })
+        {
+            await using var logind = await FakeLogind.StartAsync(bus);
+            logind.TellSleep(sleeps);
+            Assert.Equal(sleeps, await manager.NextAsync(Stop));
+        }
+    }
+
+    [Fact]
+    public async Task A_lost_bus_is_an_IO_error()
+    {
+        var bus = await PrivateBus.StartAsync();
+        ISleepManager manager;
+        await using (bus)
+        {
+            manager = await new LogindSleep(bus.Address, "spm test").ConnectAsync(Stop);
+        }
+        using (manager)
+        {
+            await Assert.ThrowsAsync<IOException>(() => manager.NextAsync(Stop));
+            await Assert.ThrowsAsync<IOException>(() => manager.InhibitAsync(Stop));
+        }
     }
 
     /// The match keeps broadcasts of others away, not what is addressed to one client: anybody on the bus could end a host's term.
