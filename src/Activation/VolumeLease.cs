@@ -1,4 +1,3 @@
-using OvirtSpm.BlockDomain;
 using OvirtSpm.CommonPool;
 using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
@@ -27,7 +26,7 @@ sealed class VolumeLease
         (this.lease, this.fence, this.membership, this.clock) = (lease, fence, membership, clock);
 
     /// <exception cref="Refusal">Somebody holds it, or it cannot be taken.</exception>
-    public static async Task<VolumeLease> TakeAsync(PoolDomain domain, Membership membership, VolumeInfo volume, int slot, TimeProvider clock)
+    public static async Task<VolumeLease> TakeAsync(IControlArea domain, Membership membership, VolumeInfo volume, int slot, TimeProvider clock)
     {
         var lease = membership.LeaseAt(domain.Leases, SlotGeometry.LeaseOffsetBytes(slot), volume.Name);
         var outcome = await lease.AcquireAsync(new AcquireOptions(), CancellationToken.None);
@@ -54,9 +53,9 @@ sealed class VolumeLease
     /// <remarks>Read from this host's own vote on the LUN, and kept nowhere else: a node killed with <c>kill -9</c> must not serve the volume again without the lease.</remarks>
     /// <returns>Null when what stands there cannot be believed.</returns>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static async Task<bool?> WasHeldAsync(PoolDomain domain, int slot, int hostId)
+    public static async Task<bool?> WasHeldAsync(IControlArea domain, int slot, int hostId)
     {
-        var sector = new byte[domain.Lun.SectorSize];
+        var sector = new byte[domain.SectorSize];
         await domain.Leases.ReadAsync(SlotGeometry.LeaseOffsetBytes(slot) + domain.Geometry.VoteOffset(hostId), sector);
         return BallotBlock.TryParse(sector, out var vote) != RecordError.None ? null : vote.Value.HostId == (ulong)hostId && !vote.IsReleased;
     }

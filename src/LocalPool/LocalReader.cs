@@ -7,8 +7,6 @@ namespace OvirtSpm.LocalPool;
 /// <summary>Answers what only reads, whoever owns the store.</summary>
 static class LocalReader
 {
-    public const string NoChains = LocalDomain.NoChains;
-
     public static RequestHandlers HandlersOf(ILocalStore store, string host, ITemplateSources templates) => new RequestHandlers { Otherwise = request => Refuse(request, store) }
         .On(async (ListVolumesRequest _) =>
             (IReadOnlyList<VolumeReply>)[.. (await store.ListAsync()).Select(volume => LocalDescription.Describe(volume, store.Uuid, host, templates.Shown))])
@@ -42,7 +40,7 @@ static class LocalReader
         AddDeviceRequest => store.Kind == "btrfs"
             ? $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {store.Place}'."
                 : $"add devices to the volume group directly: 'vgextend {store.Place[3..]} DEVICE'.",
-        ListSnapshotsRequest => NoChains,
+        ListSnapshotsRequest => LocalDomain.NoChains,
         JournalRequest => "a domain on local storage has no journal: each change is a single atomic step.",
         GuardRequest => Alone("there is nothing to guard from other hosts"),
         ListLeasesRequest or CreateLeaseRequest or ShowLeasesRequest or RebuildLeasesRequest => Alone("it has no leases"),
