@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Bench;
 
@@ -23,22 +23,9 @@ sealed class StockLvm : IDisposable
 
     static async Task<string> RunAsync(string tool, string[] arguments)
     {
-        Process process;
-        try
-        {
-            process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
-        }
-        catch (System.ComponentModel.Win32Exception)
-        {
-            throw Refusal.Unavailable($"{tool} is not installed; the benchmark uses stock lvm2 for comparison. Install lvm2.");
-        }
-        using (process)
-        {
-            var (output, complaint) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-            await process.WaitForExitAsync();
-            return process.ExitCode == 0
-                ? await output
-                : throw Refusal.Unavailable($"{tool} {arguments[0]} failed: {(await complaint).Trim()} (loop devices need root)");
-        }
+        var (code, output, complaint) = await ProcessRunner.Start([tool, .. arguments],
+            _ => $"{tool} is not installed; the benchmark uses stock lvm2 for comparison. Install lvm2.").CaptureAsync();
+        return code == 0 ? output
+            : throw Refusal.Unavailable($"{tool} {arguments[0]} failed: {complaint.Trim()} (loop devices need root)");
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Bench;
 
@@ -74,8 +75,7 @@ sealed class TracedSanlock : IAsyncDisposable
             if (process is { HasExited: false })
             {
                 // The daemon ignores SIGTERM while it holds a lockspace, and outlives its tracer unless it is killed with it.
-                process.Kill(entireProcessTree: true);
-                await process.WaitForExitAsync();
+                await process.KillAsync(entireProcessTree: true);
             }
             process?.Dispose();
         }
@@ -93,23 +93,16 @@ sealed class TracedSanlock : IAsyncDisposable
 
     async Task<string> ClientAsync(params string[] arguments)
     {
-        using var client = Start(Program, ["client", .. arguments]);
-        var (output, errors) = (client.StandardOutput.ReadToEndAsync(), client.StandardError.ReadToEndAsync());
-        await client.WaitForExitAsync();
-        return await output + await errors;
+        var (_, output, errors) = await Start(Program, ["client", .. arguments]).CaptureAsync();
+        return output + errors;
     }
 
-    Process Start(string program, string[] arguments)
-    {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        if (Environment.GetEnvironmentVariable("SPM_SANLOCK_LIB") is { Length: > 0 } libraries)
-        {
-            start.Environment["LD_LIBRARY_PATH"] = libraries;
-        }
-        start.Environment["SANLOCK_RUN_DIR"] = folder;
-        start.Environment["SANLOCK_PRIVILEGED"] = "0";
-        return Process.Start(start)!;
-    }
+    Process Start(string program, string[] arguments) => ProcessRunner.Start([program, .. arguments], failure: null, environment:
+    [
+        ("SANLOCK_RUN_DIR", folder), ("SANLOCK_PRIVILEGED", "0"),
+        .. Environment.GetEnvironmentVariable("SPM_SANLOCK_LIB") is { Length: > 0 } libraries ? [("LD_LIBRARY_PATH", libraries)]
+            : Array.Empty<(string, string?)>(),
+    ]);
 
     /// <summary>A full pipe would stop it in the middle of its work.</summary>
     static Process Drained(Process process)
@@ -133,6 +126,6 @@ sealed class TracedSanlock : IAsyncDisposable
         }
     }
 
-    static bool CanRun(string program) => program.Contains('/') ? File.Exists(program)
-        : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Concat(["/usr/sbin", "/sbin"]).Any(folder => File.Exists(Path.Combine(folder, program)));
+    static bool CanRun(string program) =>
+        program.Contains('/') ? File.Exists(program) : ProcessRunner.Find(program, "/usr/sbin", "/sbin") is not null;
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Processes;
@@ -9,26 +8,18 @@ namespace OvirtSpm.SpmNode.Demo;
 /// <remarks>
 /// Three nets, one below the other: <see cref="Dispose"/> kills what still runs; <c>setpriv --pdeathsig KILL</c> has the kernel do it when the
 /// demo is gone; and what slips through (a demo killed between fork and setpriv) carries <see cref="RunDirectory.Marker"/> and is found by the
-/// next run. The kernel's signal is tied to the *thread* that forked, so one thread starts everything and lives as long as this object.
+/// next run.
 /// </remarks>
-sealed class ChildProcesses : IDisposable
+sealed class ChildProcesses(RunDirectory run) : IDisposable
 {
-    readonly BlockingCollection<Action> starts = [];
+    readonly ProcessRunner.Parent parent = new("demo children");
     readonly List<ChildProcess> children = [];
-    readonly RunDirectory run;
-
-    public ChildProcesses(RunDirectory run)
-    {
-        this.run = run;
-        new Thread(StartEverything) { IsBackground = true, Name = "demo children" }.Start();
-    }
 
     /// <param name="name">For people, and for the log.</param>
     /// <exception cref="Refusal">The program is not there or cannot be run.</exception>
     public async Task<ChildProcess> StartAsync(string name, string program, params IEnumerable<string> arguments)
     {
-        var process = await OnStartingThread(Describe(program, arguments));
-        process.StandardInput.Close();
+        var process = await SpawnAsync(program, arguments, []);
         var identity = ProcessIdentity.Of(process.Id) ?? new ProcessIdentity(process.Id, 0);
         var child = new ChildProcess(name, process, identity, LogAsync(process, run.Log(name)));
         lock (children)
@@ -43,26 +34,16 @@ sealed class ChildProcesses : IDisposable
     public async Task<ToolOutcome> RunAsync(
         string program, IEnumerable<string> arguments, TimeSpan patience, CancellationToken stop, IReadOnlyDictionary<string, string>? environment = null)
     {
-        var description = Describe(program, arguments);
-        foreach (var (name, value) in environment ?? new Dictionary<string, string>())
-        {
-            description.Environment[name] = value;
-        }
-        using var process = await OnStartingThread(description);
-        process.StandardInput.Close();
+        var process = await SpawnAsync(program, arguments, environment?.Select(one => (one.Key, (string?)one.Value)) ?? []);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(patience);
         try
         {
-            var output = process.StandardOutput.ReadToEndAsync(limit.Token);
-            var errors = process.StandardError.ReadToEndAsync(limit.Token);
-            await process.WaitForExitAsync(limit.Token);
-            return new(process.ExitCode, await output, await errors);
+            var (code, output, errors) = await process.CaptureAsync(limit.Token);
+            return new(code, output, errors);
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            ProcessIdentity.Of(process.Id)?.Signal(Native.SIGKILL);
-            stop.ThrowIfCancellationRequested();
             throw Refusal.Unavailable($"{program} did not exit within {patience.TotalSeconds:0} s and was killed.");
         }
     }
@@ -75,59 +56,22 @@ sealed class ChildProcesses : IDisposable
             children.ForEach(child => child.Dispose());
             children.Clear();
         }
-        starts.CompleteAdding();
+        parent.Dispose();
         // Children of children (qemu-img under a node): a node that was killed could not end them.
         Leftovers.KillChildren(run.Path);
     }
 
-    ProcessStartInfo Describe(string program, IEnumerable<string> arguments)
-    {
-        var description = new ProcessStartInfo("setpriv", ["--pdeathsig", "KILL", "--", program, .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = "/",
-            Environment =
-            {
-                [RunDirectory.Marker] = run.Path,
-                // lvm2 lives in sbin, which a plain user's search path leaves out.
-                ["PATH"] = Environment.GetEnvironmentVariable("PATH") + ":/usr/local/sbin:/usr/sbin:/sbin",
-            },
-        };
-        // What is set for a node of this machine must not reach the demo's nodes.
-        foreach (var setting in description.Environment.Keys.Where(name => name.StartsWith("SPM__", StringComparison.OrdinalIgnoreCase)).ToList())
-        {
-            description.Environment.Remove(setting);
-        }
-        return description;
-    }
-
-    Task<Process> OnStartingThread(ProcessStartInfo description)
-    {
-        var started = new TaskCompletionSource<Process>(TaskCreationOptions.RunContinuationsAsynchronously);
-        starts.Add(() =>
-        {
-            try
-            {
-                started.SetResult(Process.Start(description)!);
-            }
-            catch (Exception failed)
-            {
-                started.SetException(Refusal.Unavailable(
-                    $"setpriv cannot be started ({failed.Message}): install util-linux. Without it a killed demo would leave its processes behind."));
-            }
-        });
-        return started.Task;
-    }
-
-    void StartEverything()
-    {
-        foreach (var start in starts.GetConsumingEnumerable())
-        {
-            start();
-        }
-    }
+    Task<Process> SpawnAsync(string program, IEnumerable<string> arguments, IEnumerable<(string, string?)> environment) =>
+        parent.StartAsync(["--", program, .. arguments], "a killed demo would leave its processes behind", "/",
+        [
+            (RunDirectory.Marker, run.Path),
+            // lvm2 lives in sbin, which a plain user's search path leaves out.
+            ("PATH", Environment.GetEnvironmentVariable("PATH") + ":/usr/local/sbin:/usr/sbin:/sbin"),
+            // What is set for a node of this machine must not reach the demo's nodes.
+            .. Environment.GetEnvironmentVariables().Keys.Cast<string>()
+                .Where(name => name.StartsWith("SPM__", StringComparison.OrdinalIgnoreCase)).Select(name => (name, (string?)null)),
+            .. environment,
+        ]);
 
     static async Task LogAsync(Process process, string path)
     {

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Text;
 using OvirtSpm.CommonPool.Hooks;
 
 namespace OvirtSpm.SpmNode.Processes;
@@ -19,47 +18,22 @@ static class HookProcess
     public static async Task<string?> RunAsync(string hook, HookedChange change, TimeProvider clock, CancellationToken stop)
     {
         // A session of its own: what it starts can be ended with it, and Ctrl-C in a terminal does not end it half-way.
-        var start = new ProcessStartInfo("setsid", [hook, change.Verb])
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = "/",
-            Environment =
-            {
-                ["SPM_VERB"] = change.Verb, ["SPM_DOMAIN"] = change.Domain, ["SPM_VOLUME"] = change.Volume ?? "", ["SPM_ALIAS"] = change.Alias ?? "", ["SPM_PATH"] = change.Path ?? "",
-            },
-        };
-        using var process = Start(start);
+        using var process = Start(["setsid", hook, change.Verb], change);
         if (process is null)
         {
             return "was not run: setsid is missing. Install util-linux.";
         }
-        process.StandardInput.Close();
-        var words = new StringBuilder();
-        var reading = Task.WhenAll(ReadAsync(process.StandardError, words), ReadAsync(process.StandardOutput, null));
+        var words = new CapturedOutput(process.StandardError, MostWords);
+        _ = new CapturedOutput(process.StandardOutput, mostCharacters: 0);
         using var limit = new CancellationTokenSource(Limit, clock);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
-        try
+        if (!await process.WaitOrKillAsync(stop, limit.Token, () => Kill(process)))
         {
-            await process.WaitForExitAsync(ended.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            Kill(process);
-            await process.WaitForExitAsync(CancellationToken.None);
-            stop.ThrowIfCancellationRequested();
             return $"did not exit within {Limit.TotalSeconds:0} s and was killed, along with all processes it had started. "
                 + "Run longer work in the background.";
         }
-        if (process.ExitCode == 0)
-        {
-            return null;
-        }
-        await Task.WhenAny(reading, Task.Delay(Drain, clock, CancellationToken.None));
-        lock (words)
-        {
-            return words.ToString().Trim().ReplaceLineEndings(" ") is { Length: > 0 } said
-                ? $"reported: {said}"
-                : $"exited with {process.ExitCode} and gave no reason.";
-        }
+        return process.ExitCode == 0 ? null
+            : (await words.AllAsync(clock, Drain)).ReplaceLineEndings(" ") is { Length: > 0 } said ? $"reported: {said}"
+            : $"exited with {process.ExitCode} and gave no reason.";
     }
 
     static void Kill(Process process)
@@ -76,35 +50,19 @@ static class HookProcess
         _ = Native.kill(-process.Id, Native.SIGKILL);
     }
 
-    static Process? Start(ProcessStartInfo start)
+    static Process? Start(string[] command, HookedChange change)
     {
         try
         {
-            return Process.Start(start);
+            return ProcessRunner.Start(command, failure: null, "/",
+            [
+                ("SPM_VERB", change.Verb), ("SPM_DOMAIN", change.Domain), ("SPM_VOLUME", change.Volume ?? ""),
+                ("SPM_ALIAS", change.Alias ?? ""), ("SPM_PATH", change.Path ?? ""),
+            ]);
         }
         catch (Win32Exception)
         {
             return null;
-        }
-    }
-
-    /// <summary>To the end, or it would stand still with a full pipe; the first words are kept.</summary>
-    static async Task ReadAsync(StreamReader from, StringBuilder? words)
-    {
-        var buffer = new char[1024];
-        try
-        {
-            while (await from.ReadAsync(buffer) is > 0 and var read)
-            {
-                lock (words ?? (object)buffer)
-                {
-                    words?.Append(buffer, 0, Math.Min(read, MostWords - words.Length));
-                }
-            }
-        }
-        catch (Exception closed) when (closed is IOException or ObjectDisposedException or OperationCanceledException)
-        {
-            // The hook has ended; only what it left in the background would still write.
         }
     }
 }

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using OvirtSpm.Contracts;
 
 namespace OvirtSpm.SpmNode.Processes;
@@ -17,27 +15,15 @@ static class HostTool
     }
 
     /// <summary>For whoever judges the exit code itself.</summary>
-    public static async Task<(int ExitCode, string Output, string Complaint)> AskAsync(string package, string program, params IEnumerable<string> arguments)
-    {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
-        // Its words are read here, and sbin is not on everybody's path.
-        start.Environment["LC_ALL"] = "C";
-        // lvm2 would complain of what this process has open, before it says why it refuses.
-        start.Environment["LVM_SUPPRESS_FD_WARNINGS"] = "1";
-        start.Environment["PATH"] = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin";
-        start.FileName = start.Environment["PATH"]!.Split(':').Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists) ?? program;
-        try
-        {
-            using var process = Process.Start(start)!;
-            process.StandardInput.Close();
-            var complaint = process.StandardError.ReadToEndAsync();
-            var output = await process.StandardOutput.ReadToEndAsync();
-            await process.WaitForExitAsync();
-            return (process.ExitCode, output, await complaint);
-        }
-        catch (Win32Exception)
-        {
-            throw Refusal.Unavailable($"{program} is not installed; install the package {package}.");
-        }
-    }
+    public static async Task<(int ExitCode, string Output, string Complaint)> AskAsync(
+        string package, string program, params IEnumerable<string> arguments) => await ProcessRunner.Start(
+        [ProcessRunner.Find(program, "/usr/sbin", "/sbin") ?? program, .. arguments],
+        _ => $"{program} is not installed; install the package {package}.",
+        environment:
+        [
+            // Its output is parsed, and sbin is not on every user's path.
+            ("LC_ALL", "C"), ("PATH", $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin"),
+            // lvm2 would complain of what this process has open, before it says why it refuses.
+            ("LVM_SUPPRESS_FD_WARNINGS", "1"),
+        ]).CaptureAsync();
 }

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Qemu;
 
@@ -19,19 +19,12 @@ static class QemuCommand
     public static async Task<string> RunAsync(
         string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0, bool makesFiles = false)
     {
-        using var process = Start(arguments, directory, makesFiles);
+        using var process = QemuProcess.Start("qemu-img", arguments, directory,
+            "qemu-img is not installed; it is needed to create and modify the qcow2 images of thin volumes. "
+            + "Install qemu-utils, or use raw volumes.", makesFiles: makesFiles);
         var complaint = process.StandardError.ReadToEndAsync(CancellationToken.None);
         var output = ReadAsync(process.StandardOutput, progress);
-        try
-        {
-            await process.WaitForExitAsync(stop);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill();
-            await process.WaitForExitAsync(CancellationToken.None);
-            throw;
-        }
+        await process.WaitOrKillAsync(stop);
         if (process.ExitCode == Interrupted)
         {
             // Ctrl-C reaches every program of a terminal, this one perhaps later.
@@ -41,11 +34,6 @@ static class QemuCommand
             ? await output
             : throw Refusal.Unavailable($"{what} failed in qemu-img: {(await complaint).Trim()}");
     }
-
-    static Process Start(IEnumerable<string> arguments, string directory, bool makesFiles) => QemuProcess.Start(
-        "qemu-img", arguments, directory, "qemu-img is not installed; it is needed to create and modify the qcow2 images of thin volumes. "
-            + "Install qemu-utils, or use raw volumes.",
-        makesFiles: makesFiles);
 
     /// <summary>With -p it draws "    (12.34/100%)" and a carriage return, again and again.</summary>
     static async Task<string> ReadAsync(StreamReader reader, IProgress<double>? progress)

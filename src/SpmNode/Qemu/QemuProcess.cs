@@ -1,27 +1,17 @@
-using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Diagnostics;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Qemu;
 
 /// <summary>Starts QEMU's tools so that none of them outlives this process, whatever ends it.</summary>
 /// <remarks>
-/// After <c>kill -9</c> a tool that goes on would keep a file or the half of an export open that nobody waits for. The kernel's death signal
-/// (<c>setpriv --pdeathsig</c>) is tied to the *thread* that forked, so one thread starts all of them and lives as long as the process. One
-/// that was not told yet when this process died is found by <see cref="ScratchDirectory.RemoveLeftovers"/>.
+/// After <c>kill -9</c> a tool that goes on would keep a file or the half of an export open that nobody waits for. One whose death signal
+/// was not yet set when this process died is found by <see cref="ScratchDirectory.RemoveLeftovers"/>.
 /// </remarks>
 static class QemuProcess
 {
-    static readonly BlockingCollection<Action> starts = [];
-
-    static QemuProcess() => new Thread(() =>
-    {
-        foreach (var start in starts.GetConsumingEnumerable())
-        {
-            start();
-        }
-    }) { IsBackground = true, Name = "QEMU's tools" }.Start();
+    static readonly ProcessRunner.Parent parent = new("QEMU's tools");
 
     /// <param name="directory">Where it works: it reaches the sockets there by their names alone, whoever may enter the directories above.</param>
     /// <param name="otherwise">What to say when the program is not installed.</param>
@@ -32,33 +22,9 @@ static class QemuProcess
     {
         // setpriv would be started in any case, and only its exit code would tell.
         var found = Find(program) ?? throw Refusal.Unavailable(otherwise);
-        var description = new ProcessStartInfo("setpriv", ["--pdeathsig", "KILL", .. makesFiles ? [] : ToolUser.Options, "--", found, .. arguments])
-        {
-            WorkingDirectory = directory,
-            RedirectStandardError = true,
-            RedirectStandardOutput = true,
-            RedirectStandardInput = talks,
-        };
-        var started = new TaskCompletionSource<Process>();
-        starts.Add(() =>
-        {
-            try
-            {
-                started.SetResult(Process.Start(description)!);
-            }
-            catch (Win32Exception failed)
-            {
-                started.SetException(Refusal.Unavailable(
-                    $"setpriv cannot be started ({failed.Message}): install util-linux. Without it a killed spm would leave {program} behind."));
-            }
-            catch (Exception failed)
-            {
-                started.SetException(failed);
-            }
-        });
-        return started.Task.GetAwaiter().GetResult();
+        return parent.StartAsync([.. makesFiles ? [] : ToolUser.Options, "--", found, .. arguments],
+            $"a killed spm would leave {program} behind", directory, talks: talks).GetAwaiter().GetResult();
     }
 
-    public static string? Find(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries)
-        .Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists);
+    public static string? Find(string program) => ProcessRunner.Find(program);
 }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
 using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.SpmNode.Processes;
 using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.SpmNode.Qemu;
@@ -45,7 +46,9 @@ sealed class StorageDaemon : IAsyncDisposable
     static async Task<StorageDaemon> OpenAsync(
         IEnumerable<string> nodes, string directory, string root, string name, IReadOnlyList<ImageLayer> chain, TimeProvider clock, CancellationToken stop)
     {
-        var process = Start(directory, [.. nodes, "--chardev", "stdio,id=qmp", "--monitor", "chardev=qmp"]);
+        var process = QemuProcess.Start(
+            "qemu-storage-daemon", [.. nodes, "--chardev", "stdio,id=qmp", "--monitor", "chardev=qmp"], directory,
+            "qemu-storage-daemon is not installed; it is needed to open image chains. Install qemu-system-common.", talks: true);
         var complaint = process.StandardError.ReadToEndAsync(CancellationToken.None);
         try
         {
@@ -55,8 +58,7 @@ sealed class StorageDaemon : IAsyncDisposable
         }
         catch (Exception failed)
         {
-            process.Kill();
-            await process.WaitForExitAsync(CancellationToken.None);
+            await process.KillAsync();
             process.Dispose();
             throw failed is QmpSessionException
                 ? Refusal.Unavailable($"the image of {name} cannot be opened: {Last(await complaint) ?? failed.Message}")
@@ -162,8 +164,7 @@ sealed class StorageDaemon : IAsyncDisposable
         }
         catch (Exception failed) when (failed is QmpSessionException or QmpCommandException or TimeoutException)
         {
-            process.Kill();
-            await process.WaitForExitAsync(CancellationToken.None);
+            await process.KillAsync();
         }
         await session.DisposeAsync();
         process.Dispose();
@@ -190,8 +191,4 @@ sealed class StorageDaemon : IAsyncDisposable
     static string NodeName(IReadOnlyList<ImageLayer> chain, ImageLayer layer) => $"layer{chain.TakeWhile(other => other != layer).Count()}";
 
     static string? Last(string complaint) => complaint.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).LastOrDefault();
-
-    static Process Start(string directory, IEnumerable<string> arguments) => QemuProcess.Start(
-        "qemu-storage-daemon", arguments, directory,
-            "qemu-storage-daemon is not installed; it is needed to open image chains. Install qemu-system-common.", talks: true);
 }

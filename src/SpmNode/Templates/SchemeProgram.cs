@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Processes;
 using OvirtSpm.SpmNode.Qemu;
@@ -73,19 +72,11 @@ sealed class SchemeProgram
     async Task<string> RunAsync(string verb, CancellationToken stop)
     {
         using var limit = new CancellationTokenSource(Limit, clock);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.",
-            talks: true, makesFiles: true);
-        process.StandardInput.Close();
+        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.", makesFiles: true);
         var (answer, complaint) = (new CapturedOutput(process.StandardOutput), new CapturedOutput(process.StandardError));
-        try
+        // Its children are killed too: a mount that hangs would go on.
+        if (!await process.WaitOrKillAsync(stop, limit.Token, () => process.Kill(entireProcessTree: true)))
         {
-            await process.WaitForExitAsync(ended.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            await EndAsync(process);
-            stop.ThrowIfCancellationRequested();
             throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await SaidAsync(complaint)}.");
         }
         return process.ExitCode == 0 ? await answer.AllAsync(clock)
@@ -96,11 +87,4 @@ sealed class SchemeProgram
     async Task<string> SaidAsync(CapturedOutput complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said
         ? $": {address.Hide(said)}"
         : " and printed no error";
-
-    /// <summary>With what it started: a mount that hangs would go on.</summary>
-    static async Task EndAsync(Process process)
-    {
-        process.Kill(entireProcessTree: true);
-        await process.WaitForExitAsync(CancellationToken.None);
-    }
 }

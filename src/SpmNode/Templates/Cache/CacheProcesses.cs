@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using OvirtSpm.Activation.Nbd.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.LocalPool;
@@ -126,19 +124,12 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
     async Task<string?> StartAsync(Guid template, CancellationToken stop)
     {
         // A session of its own: what ends the caller, or its terminal, does not end it.
-        var start = new ProcessStartInfo("setsid", ["flock", "-o", "-w", "2", KeeperOf(template), "sh", "-c", Keeper, program, OrderOf(template)]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = "/" };
-        try
-        {
-            using var process = Process.Start(start)!;
-            process.StandardInput.Close();
-            var complaint = process.StandardError.ReadToEndAsync(stop);
-            return await process.StandardOutput.ReadLineAsync(stop) is not null ? null : (await complaint).Trim() is { Length: > 0 } said
-                ? said
-                : "the process that serves the template exited without any output.";
-        }
-        catch (Win32Exception failed)
-        {
-            throw Refusal.Unavailable($"setsid cannot be started ({failed.Message}): install util-linux.");
-        }
+        using var process = ProcessRunner.Start(
+            ["setsid", "flock", "-o", "-w", "2", KeeperOf(template), "sh", "-c", Keeper, program, OrderOf(template)],
+            why => $"setsid cannot be started ({why}): install util-linux.", "/");
+        var complaint = process.StandardError.ReadToEndAsync(stop);
+        return await process.StandardOutput.ReadLineAsync(stop) is not null ? null : (await complaint).Trim() is { Length: > 0 } said
+            ? said
+            : "the process that serves the template exited without any output.";
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 using OvirtSpm.SpmNode.Qemu;
 
 namespace OvirtSpm.SpmNode.Templates.Trees;
@@ -40,8 +41,7 @@ sealed class PipeTool : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        process.Kill();
-        await process.WaitForExitAsync(CancellationToken.None);
+        await process.KillAsync();
         process.Dispose();
     }
 }

@@ -1,24 +1,22 @@
 using System.Text;
 
-namespace OvirtSpm.SpmNode.Templates;
+namespace OvirtSpm.SpmNode.Processes;
 
 /// <summary>What a program says, read while it runs: it would wait for ever for somebody to read it. Only the beginning is kept.</summary>
 sealed class CapturedOutput
 {
-    const int MostCharacters = 8192;
-
     /// <summary>Something that the program started may have its output open still, and go on for days.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     readonly StringBuilder text = new();
     readonly Task reading;
 
-    public CapturedOutput(StreamReader output) => reading = ReadAsync(output);
+    public CapturedOutput(StreamReader output, int mostCharacters = 8192) => reading = ReadAsync(output, mostCharacters);
 
     /// <summary>Asked when the program has ended.</summary>
-    public async Task<string> AllAsync(TimeProvider clock)
+    public async Task<string> AllAsync(TimeProvider clock, TimeSpan? patience = null)
     {
-        await Task.WhenAny(reading, Task.Delay(Patience, clock));
+        await Task.WhenAny(reading, Task.Delay(patience ?? Patience, clock));
         lock (text)
         {
             return text.ToString().Trim();
@@ -29,7 +27,7 @@ sealed class CapturedOutput
     public async Task<string> SentenceAsync(TimeProvider clock) =>
         string.Join("; ", (await AllAsync(clock)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Take(4)).TrimEnd('.');
 
-    async Task ReadAsync(StreamReader output)
+    async Task ReadAsync(StreamReader output, int mostCharacters)
     {
         var buffer = new char[1024];
         try
@@ -38,11 +36,11 @@ sealed class CapturedOutput
             {
                 lock (text)
                 {
-                    text.Append(buffer, 0, Math.Min(count, MostCharacters - text.Length));
+                    text.Append(buffer, 0, Math.Min(count, mostCharacters - text.Length));
                 }
             }
         }
-        catch (Exception closed) when (closed is IOException or ObjectDisposedException)
+        catch (Exception closed) when (closed is IOException or ObjectDisposedException or OperationCanceledException)
         {
             // Nobody wants to know any more.
         }
