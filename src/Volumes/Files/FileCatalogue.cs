@@ -14,8 +14,6 @@ public sealed record FileVolume(VolumeInfo Info, EquatableList<string> Folders, 
     /// <summary>Below the domain's directory.</summary>
     public string Path => PathIn(Folders[0], Info.Name);
 
-    public string TextPath => Path + VolumeText.Suffix;
-
     public static string PathIn(string folder, string name) => $"{FileCatalogue.Images}/{folder}/{name}";
 }
 

@@ -1,7 +1,8 @@
 using System.Globalization;
+using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.LvmMetadata.Model;
 
-namespace OvirtSpm.LvmMetadata.Mapping;
+namespace OvirtSpm.Tests.Shared;
 
 /// <summary>A linear volume as device-mapper lines, and such lines read back.</summary>
 public static class DmTable
@@ -46,4 +47,11 @@ public static class DmTable
 
     private static bool TrySectors(string text, out long sectors) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out sectors);
+}
+
+/// <summary>One line of a device-mapper table: <c>start length linear device offset</c>, all in 512-byte sectors.</summary>
+/// <param name="Device"><c>major:minor</c> or a path.</param>
+public readonly record struct DmLinearTarget(long StartSector, long LengthSectors, string Device, long OffsetSectors)
+{
+    public override string ToString() => $"{StartSector} {LengthSectors} linear {Device} {OffsetSectors}";
 }
