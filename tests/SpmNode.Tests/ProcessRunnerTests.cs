@@ -10,11 +10,8 @@ public sealed partial class ProcessRunnerTests
 {
     const int Killed = 128 + Native.SIGKILL;
 
-    /// HeldCommand and HoldGuard have special fork semantics.
-    static readonly string[] MayStartProcesses = ["ProcessRunner.cs", "HeldCommand.cs", "HoldGuard.cs"];
-
-    /// These do not use the runner. Do not add to the list.
-    static readonly string[] Unconverted = ["ImageBench.cs", "MachineLoad.cs", "MachinesDemo.cs", "NodeUnit.cs"];
+    /// HeldCommand and HoldGuard have special fork semantics; MachinesDemo passes its terminal on.
+    static readonly string[] MayStartProcesses = ["ProcessRunner.cs", "HeldCommand.cs", "HoldGuard.cs", "MachinesDemo.cs"];
 
     static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -24,7 +21,7 @@ public sealed partial class ProcessRunnerTests
         var starters = Directory.EnumerateFiles(Path.Combine(Clone.Root, "src"), "*.cs", SearchOption.AllDirectories)
             .Where(path => !path.Contains("/obj/") && !path.Contains("/bin/") && StartsProcess().IsMatch(File.ReadAllText(path)))
             .Select(path => Path.GetFileName(path));
-        Assert.Equal(MayStartProcesses.Order(), starters.Where(name => !Unconverted.Contains(name)).Order());
+        Assert.Equal(MayStartProcesses.Order(), starters.Order());
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Linux;
 using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.SpmNode.Processes;
 using OvirtSpm.Volumes.Qcow2;
 
 namespace OvirtSpm.SpmNode.Bench;
@@ -59,32 +60,10 @@ static class ImageBench
 
     static async Task<string> QemuImgAsync(string[] arguments, CancellationToken stop)
     {
-        Process process;
-        try
-        {
-            process = Process.Start(new ProcessStartInfo("qemu-img", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        }
-        catch (System.ComponentModel.Win32Exception)
-        {
-            throw Refusal.Unavailable("qemu-img is not installed; the benchmark uses it for comparison. Install qemu-utils.");
-        }
-        using (process)
-        {
-            var (output, complaint) = (process.StandardOutput.ReadToEndAsync(stop), process.StandardError.ReadToEndAsync(stop));
-            try
-            {
-                await process.WaitForExitAsync(stop);
-            }
-            catch (OperationCanceledException)
-            {
-                process.Kill();
-                throw;
-            }
-            // 2 and 3: damage and leaks, with a report.
-            return process.ExitCode is 0 or 2 or 3
-                ? await output
-                : throw Refusal.Unavailable($"qemu-img {arguments[0]} failed: {(await complaint).Trim()}");
-        }
+        var (code, output, complaint) = await ProcessRunner.Start(["qemu-img", .. arguments],
+            _ => "qemu-img is not installed; the benchmark uses it for comparison. Install qemu-utils.").CaptureAsync(stop);
+        // 2 and 3: damage and leaks, with a report.
+        return code is 0 or 2 or 3 ? output : throw Refusal.Unavailable($"qemu-img {arguments[0]} failed: {complaint.Trim()}");
     }
 }
 

@@ -1,6 +1,6 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Machine;
 
@@ -27,12 +27,8 @@ static class NodeUnit
     {
         try
         {
-            using var systemctl = Process.Start(new ProcessStartInfo("systemctl", arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
-            var output = systemctl.StandardOutput.ReadToEndAsync();
-            var errors = systemctl.StandardError.ReadToEnd();
-            systemctl.WaitForExit();
-            _ = output.Result;
-            return (systemctl.ExitCode, errors);
+            var (code, _, errors) = ProcessRunner.Start(["systemctl", .. arguments], null).CaptureAsync().GetAwaiter().GetResult();
+            return (code, errors);
         }
         catch (Win32Exception absent)
         {

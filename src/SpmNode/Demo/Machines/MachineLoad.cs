@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Text;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Demo.Machines;
 
@@ -34,10 +34,9 @@ static class MachineLoad
 
     static async Task PlayAsync(string image, string format, IEnumerable<string> commands, CancellationToken stop)
     {
-        using var process = Process.Start(new ProcessStartInfo("setpriv", ["--pdeathsig", "KILL", "--", "qemu-io", "-t", "none", "-f", format, image])
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
+        using var parent = new ProcessRunner.Parent("demo load");
+        using var process = await parent.StartAsync(
+            ["--", "qemu-io", "-t", "none", "-f", format, image], "qemu-io could outlive the demo", "", talks: true);
         var said = new StringBuilder();
         var reading = Task.WhenAll(CollectAsync(process.StandardOutput, said), CollectAsync(process.StandardError, said));
         await process.StandardInput.WriteAsync(string.Concat(commands.Select(command => command + "\n").Append("quit\n")).AsMemory(), stop);
