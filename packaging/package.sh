@@ -35,7 +35,7 @@ publish() {
         { awk 'NF && !seen[$0]++' "$work/build.log" >&2; die "the program could not be built for $rid; the messages above say why. Its runtime comes from NuGet."; }
     # The same libraries as in every other build, byte for byte.
     unlocked=$(sed -nE 's/.*"contentHash": "(.*)".*/\1/p' "$work"/build/locks/*.json | sort -u |
-        grep -vxFf <(sed -nE 's/.*"contentHash": "(.*)".*/\1/p' "$root"/src/*/packages.lock.json))
+        grep -vxFf <(sed -nE 's/.*"contentHash": "(.*)".*/\1/p' "$root"/src/{,Storage/}*/packages.lock.json))
     [[ -z $unlocked ]] || die "the package would have libraries that packages.lock.json does not name: $unlocked"
 }
 

@@ -155,7 +155,7 @@ prepare_jobs() {
     for job in "${jobs[@]}"; do
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
-        among "${job#*.}" Interop Lab LocalPool.Tests SanlockInterop && starting+=("${job#*.}")
+        among "${job#*.}" Interop Lab Local.Tests SanlockInterop && starting+=("${job#*.}")
         [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel sqlite3 systemctl mkfs.btrfs)
     done
     precompile "${starting[@]}" &

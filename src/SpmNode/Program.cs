@@ -1,2 +1,2 @@
-OvirtSpm.SpmNode.Terminal.PlainConsole.Use();
+OvirtSpm.Terminal.PlainConsole.Use();
 return await OvirtSpm.SpmNode.Cli.SpmCommand.RunAsync(args);

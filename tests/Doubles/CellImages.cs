@@ -1,7 +1,7 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Tests.Doubles;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Tests.Doubles;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.CommonPool.Devices;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Tests.Doubles;
 

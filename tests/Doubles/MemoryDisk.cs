@@ -1,4 +1,4 @@
-using OvirtSpm.CommonPool.Images;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Tests.Doubles;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Tests.Doubles;
 

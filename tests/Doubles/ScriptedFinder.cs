@@ -1,7 +1,7 @@
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Tests.Doubles;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.CommonPool.Images;
-using OvirtSpm.Volumes.Foreign;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Tests.Doubles;
 

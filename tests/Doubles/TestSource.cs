@@ -1,5 +1,5 @@
-using OvirtSpm.CommonPool.Images;
-using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Tests.Doubles;
 

@@ -1,12 +1,13 @@
 using System.IO.Compression;
-using OvirtSpm.Activation.Nbd.Client;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Nbd.Client;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Offline;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Offline;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Interop;
 
@@ -69,7 +70,7 @@ public sealed class SmokeTests
         public async Task CreateCowAsync(
             string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null)
         {
-            using var packed = File.OpenRead(Clone.At("tests/Volumes.Tests/Fixtures/qcow2/plain.qcow2.gz"));
+            using var packed = File.OpenRead(Clone.At("tests/Formats.Tests/Fixtures/qcow2/plain.qcow2.gz"));
             using var file = new GZipStream(packed, CompressionMode.Decompress);
             var image = new byte[Mib];
             file.ReadAtLeast(image, image.Length, throwOnEndOfStream: false);

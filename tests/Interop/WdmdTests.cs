@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Watchdogs;
 
 namespace OvirtSpm.Interop;
 

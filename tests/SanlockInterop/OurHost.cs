@@ -2,7 +2,7 @@ using OvirtSpm.Leases;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.SanlockInterop;
 

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Text.Json;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
 using OvirtSpm.Leases;
 using OvirtSpm.Leases.Resource;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.SanlockInterop;
 
@@ -49,7 +49,7 @@ internal sealed class WholeNode : IAsyncDisposable
             Assert.Equal(0, create.ExitCode);
         }
 
-        using var lun = OvirtSpm.SpmNode.Linux.Lun.Open(made.Lun, readOnly: true);
+        using var lun = OvirtSpm.Storage.Block.Kernel.Lun.Open(made.Lun, readOnly: true);
         var domain = await PoolDomain.OpenAsync(lun);
         made.lockspace = domain.Lockspace;
         made.ids = $"{At("ids")}";
@@ -82,7 +82,7 @@ internal sealed class WholeNode : IAsyncDisposable
     /// <summary>Who owns the SPM lease on disk, read by nobody's host.</summary>
     public async Task<LeaderView> LeaderAsync()
     {
-        using var lun = OvirtSpm.SpmNode.Linux.Lun.Open(Lun, readOnly: true);
+        using var lun = OvirtSpm.Storage.Block.Kernel.Lun.Open(Lun, readOnly: true);
         var domain = await PoolDomain.OpenAsync(lun);
         var keeper = new LeaseKeeper(domain.Ids, domain.Geometry, domain.Lockspace, 200, "observer", domain.Timing, BootTimeProvider.Instance, SystemChoice.Instance, (_, _) => null);
         return await new ResourceLease(

@@ -1,35 +1,46 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using ArchUnitNET.Loader;
-using OvirtSpm.SpmNode.Api;
 
 namespace OvirtSpm.SpmNode.Tests;
 
 /// The rules that keep the safety argument readable: who may know whom, and what may not stand in the sources.
 public partial class ArchitectureTests
 {
-    static readonly string[] Libraries = ["Leases", "LvmMetadata", "Volumes", "Monitor"];
+    static readonly string[] Libraries = ["Leases", "LvmMetadata", "Formats", "Monitor"];
 
-    /// From the ground up: a project refers only to projects in lines above its own.
-    static readonly string[][] Projects = [Libraries, ["Contracts"], ["CommonPool"], ["BlockDomain"], ["BlockPool", "FilePool", "LocalPool"], ["Activation"], ["SpmNode"]];
+    static readonly string[] Kinds = ["Storage/Block", "Storage/Files", "Storage/Btrfs", "Storage/LvmThin"];
 
-    /// The same for the folders of SpmNode.
-    static readonly string[] Folders =
+    /// From the bottom up: a project refers only to projects in the levels before its own.
+    static readonly string[][] Projects =
     [
-        "Processes", "Terminal", "Events", "Web", "Api", "Roles", "Cluster", "Offline", "LeaseService", "HostLvm", "Guests", "Tasks", "Live", "Backups", "Mesh", "People", "Node", "Metrics", "Linux", "Qemu", "Templates", "Composition", "Machine",
-        "Demo", "Bench", "Manual", "Cli",
+        Libraries, ["Contracts"], ["Coordination"], ["VolumeOps"], ["DataPath", "Api"], ["Linux"], ["Qemu", "Guests"], ["Node"],
+        ["Terminal", "Storage/Local"], Kinds, ["Tools"], ["SpmNode"],
     ];
 
     static readonly string Root = Clone.Root;
 
-    /// What joins ports and kernel, and the entry points of verbs that work straight on a LUN, without a node.
-    static readonly string[] MayNameLinux = ["src/SpmNode/Composition/", "src/SpmNode/Linux/", "src/SpmNode/Machine/", "src/SpmNode/Cli/"];
+    /// The adapters, the wiring that connects them to the ports, and the commands that work without a node.
+    static readonly string[] MayNameLinux =
+    [
+        "src/Linux/", "src/Node/Startup/", "src/Node/Setup/", "src/Node/Offline/CommandPorts.cs", "src/SpmNode/", "src/Tools/",
+        "src/Storage/Block/Activation/Mapped/", "src/Storage/Block/Hosting/", "src/Storage/Block/Kernel/", "src/Storage/Block/Setup/",
+        "src/Storage/Files/DirectoryKind.cs", "src/Storage/Files/Hosting/", "src/Storage/Files/Kernel/", "src/Storage/Local/Hosting/",
+        "src/Storage/Local/Kernel/", "src/Storage/Btrfs/", "src/Storage/LvmThin/",
+    ];
 
-    /// The messages between hosts and the pool's history; everything else asks them through a port.
-    static readonly string[] MayNameAkka = ["src/SpmNode/Composition/", "src/SpmNode/Events/", "src/SpmNode/Mesh/"];
+    /// The messages between hosts and the event log; everything else reaches them through a port.
+    static readonly string[] MayNameAkka = ["src/Node/Startup/", "src/Node/Events/", "src/Node/Mesh/"];
 
+    /// What the simulation runs without the protection of src/BannedSymbols.txt.
     static readonly string[] SimulatedFolders =
-        ["src/SpmNode/Roles/", "src/SpmNode/Guests/", "src/SpmNode/Node/HostNode.cs", "src/Activation/VolumeActivator.cs", "src/Activation/VolumeActivator.Exclusive.cs", "src/Activation/VolumeLease.cs"];
+    [
+        "src/Node/Roles/", "src/Node/Hosting/HostNode.cs", "src/Guests/GuestService.cs", "src/Guests/GuestPauses.cs",
+        "src/Guests/GrowthRefusals.cs", "src/Guests/ResumeBehaviors.cs", "src/Guests/WaitingGuests.cs", "src/DataPath/VolumeLease.cs",
+        "src/Storage/Block/Activation/VolumeActivator.cs", "src/Storage/Block/Activation/VolumeActivator.Exclusive.cs",
+        "src/Storage/Block/Hosting/VolumeGrowth.cs", "src/Storage/Block/Hosting/StorageProbe.cs", "src/Storage/Files/Hosting/FileProbe.cs",
+        "src/Storage/Local/Hosting/LocalProbe.cs",
+    ];
 
     [Fact]
     public void A_project_refers_only_to_projects_below_it()
@@ -37,28 +48,55 @@ public partial class ArchitectureTests
         var below = new HashSet<string>();
         foreach (var level in Projects)
         {
-            foreach (var project in level)
+            foreach (var name in level.Select(project => project.Replace('/', '.')))
             {
-                var references = ProjectReference().Matches(File.ReadAllText(Path.Combine(Root, "src", project, project + ".csproj"))).Select(reference => reference.Groups[1].Value);
+                var file = File.ReadAllText(Path.Combine(Root, "src", name.Replace('.', '/'), name + ".csproj"));
+                var references = ProjectReference().Matches(file).Select(reference => reference.Groups[1].Value).ToList();
+                Assert.Equal(file.Split("<ProjectReference").Length - 1, references.Count);
                 Assert.Empty(references.Except(below));
             }
-            below.UnionWith(level);
+            below.UnionWith(level.Select(project => project.Replace('/', '.')));
         }
-        Assert.Equal(below.Order(), Directory.EnumerateDirectories(Path.Combine(Root, "src")).Select(folder => Path.GetFileName(folder)!).Order());
+        var found = Directory.EnumerateFiles(Path.Combine(Root, "src"), "*.csproj", SearchOption.AllDirectories);
+        Assert.Equal(below.Order(), found.Select(path => Path.GetFileNameWithoutExtension(path)).Order());
     }
 
     [Fact]
-    public void A_folder_of_the_node_uses_only_folders_below_it()
+    public void No_project_has_more_than_15_percent_of_the_source()
     {
-        Assert.Equal(Folders.Order(), Directory.EnumerateDirectories(Path.Combine(Root, "src/SpmNode")).Select(folder => Path.GetFileName(folder)!).Except(["bin", "obj"]).Order());
-        var used = new ArchLoader().LoadAssemblies(typeof(ApiServer).Assembly).Build().Types
-            .SelectMany(type => type.Dependencies.Select(dependency => (From: FolderOf(type.FullName), To: FolderOf(dependency.Target.FullName), Line: $"{type.FullName} uses {dependency.Target.FullName}")))
-            .Where(use => use.From != use.To && use.From >= 0 && use.To >= 0).ToList();
-        // The command line opens a pool through the composition: if that is not seen, nothing is.
-        Assert.Contains(used, use => (Folders[use.From], Folders[use.To]) == ("Cli", "Composition"));
-        AssertNone(used.Where(use => use.To > use.From).Select(use => use.Line).Distinct(), "Give what both need to the lower one, or let the lower one ask through an interface of its own.");
+        var lines = Projects.SelectMany(level => level)
+            .ToDictionary(project => project, project => SourceFiles($"src/{project}").Sum(file => file.Lines.Count));
+        AssertNone(lines.Where(one => one.Value > 0.15 * lines.Values.Sum()).Select(one => $"{one}"), "Split it by subject.");
+    }
 
-        static int FolderOf(string type) => Array.IndexOf(Folders, FolderName().Match(type).Groups[1].Value);
+    /// The demo and the benchmarks measure particular kinds, as tests do.
+    [Fact]
+    public void No_kind_of_storage_is_named_outside_its_project_and_the_list()
+    {
+        var naming = Except(SourceFiles("src"), ["src/Storage/", "src/Tools/"])
+            .Where(file => file.Lines.Any(line => NamesKind().IsMatch(line.Text)));
+        Assert.Equal(["src/SpmNode/StorageKinds.cs"], naming.Select(file => file.Path));
+    }
+
+    /// <param name="folders">From the bottom up.</param>
+    [Theory]
+    [InlineData("Api", "Web Http Client Tasks")]
+    [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
+    [InlineData("Tools", "Demo Bench Commands")]
+    public void A_folder_uses_only_folders_below_it(string project, string folders)
+    {
+        var order = folders.Split(' ');
+        var used = new ArchLoader().LoadAssemblies(Assembly.Load(project)).Build().Types
+            .SelectMany(type => type.Dependencies.Select(dependency => (From: type.FullName, To: dependency.Target.FullName)))
+            .Where(use => Level(use.From) >= 0 && Level(use.From) != Level(use.To))
+            .Where(use => use.To.StartsWith($"OvirtSpm.{project}.", StringComparison.Ordinal)).ToList();
+        Assert.All(order[1..], folder => Assert.NotEmpty(SourceFiles($"src/{project}/{folder}")));
+        Assert.NotEmpty(used);
+        // Folders that are not listed are above all that are.
+        AssertNone(used.Where(use => Level(use.To) < 0 || Level(use.To) > Level(use.From)).Select(use => $"{use}").Distinct(),
+            "Move what both need to the lower one, or let the lower one declare an interface.");
+
+        int Level(string type) => Array.FindIndex(order, one => type.StartsWith($"OvirtSpm.{project}.{one}.", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -73,7 +111,7 @@ public partial class ArchitectureTests
         foreach (var library in Libraries)
         {
             var referenced = Assembly.Load(library).GetReferencedAssemblies().Select(name => name.Name!).ToArray();
-            Assert.DoesNotContain(referenced, name => name == "spm" || Libraries.Contains(name));
+            Assert.DoesNotContain(referenced, name => Projects.Any(level => level.Contains(name!.Replace('.', '/'))) || name == "spm");
 
             // An unused reference is dropped by the compiler, so the project file is read, too.
             var project = File.ReadAllText(Path.Combine(Root, "src", library, library + ".csproj"));
@@ -95,8 +133,8 @@ public partial class ArchitectureTests
     }
 
     [Fact]
-    public void Only_the_composition_the_command_line_and_Linux_itself_mention_Linux() =>
-        AssertNone(Except(SourceFiles("src/SpmNode"), MayNameLinux)
+    public void Only_adapters_their_wiring_and_commands_mention_Linux() =>
+        AssertNone(Except(SourceFiles("src"), MayNameLinux)
             .SelectMany(file => file.Lines.Where(line => NamesLinux().IsMatch(line.Text)).Select(line => $"{file.Path}:{line.Number}: {line.Text.Trim()}")),
             "The operating system is reached through a port; NodeComposition.cs joins the two.");
 
@@ -160,16 +198,16 @@ public partial class ArchitectureTests
     [GeneratedRegex(@"ConfigureAwait\(|Task\.Run\(|DateTime(Offset)?\.(Utc)?Now|Guid\.NewGuid|Random\.Shared|CancelAsync|new Thread\(|Stopwatch|TimeProvider\.System|Parallel\.")]
     private static partial Regex LeavesTheScheduler();
 
-    [GeneratedRegex(@"<ProjectReference Include=""\.\./\w+/(\w+)\.csproj""")]
+    [GeneratedRegex(@"<ProjectReference Include=""[\w./]+/([\w.]+)\.csproj""")]
     private static partial Regex ProjectReference();
 
-    [GeneratedRegex(@"^OvirtSpm\.SpmNode\.(\w+)\.")]
-    private static partial Regex FolderName();
+    [GeneratedRegex(@"\bStorage\.(Block|Files|Local|Btrfs|LvmThin)\b")]
+    private static partial Regex NamesKind();
 
     [GeneratedRegex(@"^System\.(IO\.(Pipes|FileSystem|MemoryMappedFiles)|Net\.(?!Primitives)|Diagnostics\.Process)")]
     private static partial Regex Forbidden();
 
-    [GeneratedRegex(@"OvirtSpm\.SpmNode\.Linux|using Linux\b|(?<![\w.])(?<!""[^""]*)Linux\.[A-Z]\w*[(.<]")]
+    [GeneratedRegex(@"OvirtSpm\.Linux(?!\.Processes)|(?<![\w.])(?<!""[^""]*)Linux\.(?!Processes)[A-Z]\w*[(.<]")]
     private static partial Regex NamesLinux();
 
     [GeneratedRegex(@"^using Akka\b|\bAkka\.[A-Z]\w*[.(]")]

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
-using OvirtSpm.CommonPool;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.SpmNode.Tests;
 

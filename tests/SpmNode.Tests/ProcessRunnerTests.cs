@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Tests;
 

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.SpmNode.Tests.Surface;
 

@@ -60,7 +60,7 @@ public partial class SafetyRulesTests
     public void In_the_code_that_reads_qcow2_images_L1_and_L2_are_tables()
     {
         Assert.Equal(["L1"], CitedIn("/// L1: another SPM", "src/Leases/LeaseTiming.cs"));
-        Assert.Equal(["R5"], CitedIn("/// R5, and the L1 table", "src/Volumes/Qcow2/Qcow2Walk.cs"));
+        Assert.Equal(["R5"], CitedIn("/// R5, and the L1 table", "src/Formats/Qcow2/Qcow2Walk.cs"));
     }
 
     static List<string> Headings()

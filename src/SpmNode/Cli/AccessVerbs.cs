@@ -1,7 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,9 +1,8 @@
 using System.CommandLine;
-using OvirtSpm.Activation.Disks;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

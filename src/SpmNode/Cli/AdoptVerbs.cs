@@ -1,10 +1,7 @@
 using System.CommandLine;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Hosts;
-using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Domain;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

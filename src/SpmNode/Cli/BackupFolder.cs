@@ -1,10 +1,8 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Backups;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Live;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Guests.Backups;
+using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.SpmNode.Cli;
 

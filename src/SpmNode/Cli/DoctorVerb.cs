@@ -1,8 +1,8 @@
 using System.CommandLine;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Machine;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

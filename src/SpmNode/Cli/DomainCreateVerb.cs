@@ -1,13 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
-using OvirtSpm.Contracts;
-using OvirtSpm.FilePool;
-using OvirtSpm.LocalPool;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Linux.Btrfs;
-using OvirtSpm.SpmNode.Linux.Thin;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,10 +1,9 @@
 using System.CommandLine;
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Domain;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,7 +1,7 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Processes;
-using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Cli;
 

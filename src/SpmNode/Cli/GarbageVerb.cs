@@ -1,8 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

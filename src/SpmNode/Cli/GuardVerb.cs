@@ -1,8 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Manual;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Guests;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.SpmVolume;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.Volumes.Qcow2;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,14 +1,12 @@
 using System.CommandLine;
 using System.Text.Json;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
-using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Qcow2;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Terminal;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
 

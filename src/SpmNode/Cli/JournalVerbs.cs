@@ -1,9 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

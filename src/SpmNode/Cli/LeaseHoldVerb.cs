@@ -1,11 +1,13 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using OvirtSpm.CommonPool.UserLeases;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.LeaseService;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.LeaseService;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

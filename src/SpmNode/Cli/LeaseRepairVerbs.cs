@@ -1,10 +1,10 @@
 using System.CommandLine;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.UserLeases;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.LeaseService;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Node.LeaseService;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

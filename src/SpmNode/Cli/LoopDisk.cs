@@ -1,7 +1,7 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,6 +1,8 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Manual;
+using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.Formats.Sizes;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

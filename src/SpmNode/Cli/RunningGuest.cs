@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Diagnostics;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,11 +1,9 @@
 using System.CommandLine;
-using OvirtSpm.CommonPool.Live;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Manual;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Terminal;
+using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,9 +1,7 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Backups;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Guests.Backups;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Terminal;
+using OvirtSpm.Tools.Commands;
 
 namespace OvirtSpm.SpmNode.Cli;
 

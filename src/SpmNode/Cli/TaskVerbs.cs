@@ -1,8 +1,7 @@
 using System.CommandLine;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Manual;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,13 +1,13 @@
 using System.CommandLine;
-using OvirtSpm.CommonPool.Images;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Backups;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Foreign;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests.Backups;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Terminal;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Terminal;
-using OvirtSpm.Volumes.Sizes;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

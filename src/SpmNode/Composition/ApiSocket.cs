@@ -1,8 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Metrics;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Composition;
 

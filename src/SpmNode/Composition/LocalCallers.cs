@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Composition;
 

@@ -3,16 +3,13 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Metrics;
-using OvirtSpm.SpmNode.Node;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Metrics;
+using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.Composition;
 

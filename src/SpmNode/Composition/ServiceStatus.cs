@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
 
 namespace OvirtSpm.SpmNode.Composition;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Composition;
 

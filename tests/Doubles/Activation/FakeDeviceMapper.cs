@@ -1,4 +1,4 @@
-using OvirtSpm.Activation.Mapped;
+using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Tests.Doubles.Activation;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.Activation;
+using OvirtSpm.DataPath;
 
 namespace OvirtSpm.Tests.Doubles.Activation;
 

@@ -1,9 +1,8 @@
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
-using OvirtSpm.Interop.Nodes;
-using OvirtSpm.SpmNode.Bench;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Interop.Cli;
 

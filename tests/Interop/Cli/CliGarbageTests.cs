@@ -1,5 +1,5 @@
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Interop.Demo;
-using OvirtSpm.Volumes.SpmVolume;
 
 namespace OvirtSpm.Interop.Cli;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Interop.Cli;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Interop.Cli;
 

@@ -1,10 +1,10 @@
-using OvirtSpm.BlockDomain;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.Volumes.Domain;
-using OvirtSpm.Volumes.SpmVolume;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Interop.Cli;
 

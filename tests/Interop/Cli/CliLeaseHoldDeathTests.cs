@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 using static OvirtSpm.Interop.Cli.CliHold;
 
 namespace OvirtSpm.Interop.Cli;

@@ -1,5 +1,5 @@
 using OvirtSpm.Leases.OnDisk;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 using static OvirtSpm.Interop.Cli.CliHold;
 
 namespace OvirtSpm.Interop.Cli;

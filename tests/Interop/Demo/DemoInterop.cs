@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Demo;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Demo.Verification;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tools.Demo;
+using OvirtSpm.Tools.Demo.Verification;
 
 namespace OvirtSpm.Interop.Demo;
 

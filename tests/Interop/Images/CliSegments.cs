@@ -1,7 +1,7 @@
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Interop.Images;
 

@@ -1,8 +1,7 @@
 using System.Globalization;
+using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Interop.Cli;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.Interop.Images;
 

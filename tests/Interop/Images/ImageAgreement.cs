@@ -1,7 +1,6 @@
 using System.Text.Json;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.Volumes.Qcow2;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.Interop.Images;
 

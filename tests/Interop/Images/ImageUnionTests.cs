@@ -1,6 +1,5 @@
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.Volumes.Qcow2;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.Interop.Images;
 

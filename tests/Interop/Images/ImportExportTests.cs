@@ -1,7 +1,7 @@
 using System.Text;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Qemu;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Interop.Images;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using OvirtSpm.Interop.Cli;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Interop.Images;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Cli;
-using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Interop.Images;
 

@@ -3,7 +3,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Guest;
 using OvirtSpm.Lab.Boot;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Live;
 

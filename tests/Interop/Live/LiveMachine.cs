@@ -5,7 +5,7 @@ using OvirtSpm.Interop.Nodes;
 using OvirtSpm.Interop.Qemu;
 using OvirtSpm.Monitor.Orders;
 using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Live;
 

@@ -1,11 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Guest;
 using OvirtSpm.Interop.Nodes;
+using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.Volumes.Foreign;
 
 namespace OvirtSpm.Interop.Live;
 

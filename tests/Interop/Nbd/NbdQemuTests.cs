@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using OvirtSpm.Activation;
 using static OvirtSpm.Interop.Nbd.NbdTool;
 
 namespace OvirtSpm.Interop.Nbd;

@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using OvirtSpm.Activation;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.DataPath;
+using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Interop.Nbd;
 

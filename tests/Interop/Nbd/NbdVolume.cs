@@ -1,7 +1,8 @@
-using OvirtSpm.Activation;
-using OvirtSpm.Activation.Nbd;
-using OvirtSpm.CommonPool.Devices;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.DataPath;
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Interop.Nbd;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Nbd;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes;
 

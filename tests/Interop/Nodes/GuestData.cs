@@ -1,5 +1,5 @@
-using OvirtSpm.Activation.Nbd.Client;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.DataPath.Nbd.Client;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes;
 

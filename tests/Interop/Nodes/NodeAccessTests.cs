@@ -1,9 +1,9 @@
 using System.Text;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes;
 

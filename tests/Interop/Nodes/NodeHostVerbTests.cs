@@ -1,7 +1,7 @@
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases.OnDisk;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Interop.Nodes;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nbd;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.Interop.Nodes;
 

@@ -1,10 +1,10 @@
 using System.Diagnostics;
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nodes.Faults;
 using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Interop.Nodes;
 

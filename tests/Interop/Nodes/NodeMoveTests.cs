@@ -2,7 +2,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nbd;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes;
 

@@ -1,9 +1,9 @@
-using OvirtSpm.Activation.Nbd.Client;
 using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Nbd.Client;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nodes.Faults;
-using OvirtSpm.SpmNode.Linux.Rings;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Linux.Rings;
 
 namespace OvirtSpm.Interop.Nodes;
 

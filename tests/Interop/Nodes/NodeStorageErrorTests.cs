@@ -1,7 +1,7 @@
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Guest;
 using OvirtSpm.Interop.Qemu;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes;
 

@@ -1,7 +1,7 @@
 using System.Net.Http.Json;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.Interop.Nodes;
 

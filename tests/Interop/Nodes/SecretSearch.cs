@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.Interop.Nodes;
 

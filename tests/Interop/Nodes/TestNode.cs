@@ -1,7 +1,7 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes;
 

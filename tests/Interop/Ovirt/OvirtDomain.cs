@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using OvirtSpm.CommonPool;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Xleases;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Demo;
 
@@ -119,8 +120,8 @@ sealed class OvirtDomain : IDisposable
     {
         await SanlockAsync("init", "-s", Lockspace(0), "-o", $"{ioTimeoutSeconds}");
         await SanlockAsync("init", "-r", SpmLease);
-        using var device = OvirtSpm.SpmNode.Linux.Lun.Open(Path, readOnly: false, null);
-        await LeaseIndexStore.WriteWholeAsync(device.Window(OffsetOf("xleases"), 1024 * CliLun.Mib), Uuid, DateTimeOffset.UnixEpoch, new Dictionary<int, OvirtSpm.Volumes.Xleases.XleasesRecord>());
+        using var device = OvirtSpm.Storage.Block.Kernel.Lun.Open(Path, readOnly: false, null);
+        await LeaseIndexStore.WriteWholeAsync(device.Window(OffsetOf("xleases"), 1024 * CliLun.Mib), Uuid, DateTimeOffset.UnixEpoch, new Dictionary<int, XleasesRecord>());
     }
 
     /// <summary>LV, tags, image, slot, lease: in oVirt's order.</summary>

@@ -1,6 +1,6 @@
+using OvirtSpm.Files.Tests;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Qemu;
-using OvirtSpm.SpmNode.Tests.Offline;
 
 namespace OvirtSpm.Interop.Ovirt;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
+using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.Interop.Sleep;
 

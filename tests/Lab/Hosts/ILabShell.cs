@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab.Hosts;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab.Hosts;
 

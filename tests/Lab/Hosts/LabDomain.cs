@@ -1,7 +1,6 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.FilePool;
-using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode;
+using OvirtSpm.Storage.Files;
 
 namespace OvirtSpm.Lab.Hosts;
 

@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using OvirtSpm.Lab.Boot;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab.Hosts;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.Lab.Boot;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab.Hosts;
 

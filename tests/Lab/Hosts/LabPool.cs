@@ -1,7 +1,7 @@
 using System.Text.Json;
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Lab.Hosts;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.Lab.Boot;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab.Hosts;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab.Hosts;
 

@@ -1,8 +1,8 @@
-using OvirtSpm.BlockPool;
-using OvirtSpm.CommonPool;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Journal;
 using OvirtSpm.Simulation.Pool;
-using OvirtSpm.Volumes.Journal;
+using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Crashes;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.BlockDomain;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Simulation.Fidelity;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Simulation.Choices;
 using OvirtSpm.Simulation.Pool;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Simulation.Fidelity;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
-using OvirtSpm.CommonPool;
+using OvirtSpm.Coordination;
 using OvirtSpm.Simulation.Choices;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Pool;
 

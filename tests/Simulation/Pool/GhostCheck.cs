@@ -1,6 +1,6 @@
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases.OnDisk;
-using OvirtSpm.Volumes.SpmVolume;
-using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.Simulation.Pool;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.CommonPool;
-using OvirtSpm.Volumes;
-using OvirtSpm.Volumes.Journal;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Simulation.Pool;
 

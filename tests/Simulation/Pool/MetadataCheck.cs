@@ -1,6 +1,6 @@
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.OnDisk;
-using OvirtSpm.Volumes.Domain;
 
 namespace OvirtSpm.Simulation.Pool;
 

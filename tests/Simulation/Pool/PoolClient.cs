@@ -1,7 +1,7 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
-using OvirtSpm.CommonPool;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Pool;
 

@@ -1,19 +1,21 @@
 using System.Diagnostics.Metrics;
-using OvirtSpm.Activation;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
-using OvirtSpm.BlockPool.Terms;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.DataPath;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Guests;
 using OvirtSpm.Leases;
 using OvirtSpm.Monitor;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Guests;
-using OvirtSpm.SpmNode.Node;
-using OvirtSpm.SpmNode.Roles;
-using OvirtSpm.Volumes.Sizes;
-using OvirtSpm.Volumes.SpmVolume;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Node.Roles;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Hosting;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Spm.Terms;
 
 namespace OvirtSpm.Simulation.Pool;
 

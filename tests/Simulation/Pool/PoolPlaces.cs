@@ -1,5 +1,5 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.Volumes.SpmVolume;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Simulation.Pool;
 

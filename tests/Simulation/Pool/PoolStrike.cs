@@ -1,4 +1,4 @@
-using OvirtSpm.Volumes.SpmVolume;
+using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Simulation.Pool;
 

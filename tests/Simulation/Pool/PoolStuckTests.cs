@@ -1,7 +1,7 @@
-using OvirtSpm.Activation;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool;
 using OvirtSpm.Contracts;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Pool;
 

@@ -1,9 +1,9 @@
-using OvirtSpm.BlockDomain;
 using OvirtSpm.Leases;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Simulation.Pool;
 

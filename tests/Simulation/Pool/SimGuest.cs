@@ -1,5 +1,5 @@
-using OvirtSpm.Activation;
-using OvirtSpm.Activation.Nbd;
+using OvirtSpm.DataPath;
+using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Simulation.Pool;
 

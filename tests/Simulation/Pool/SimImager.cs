@@ -1,5 +1,5 @@
-using OvirtSpm.CommonPool;
 using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Simulation.Pool;
 

@@ -1,7 +1,7 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Devices;
 using OvirtSpm.Leases;
 using OvirtSpm.LvmMetadata;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Simulation.Pool;
 

@@ -1,5 +1,5 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.Simulation.Pool;
 

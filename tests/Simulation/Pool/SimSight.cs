@@ -1,6 +1,6 @@
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases.HostId;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Simulation.Pool;
 

@@ -1,5 +1,5 @@
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Volumes.Volume;
 
 namespace OvirtSpm.Simulation.Pool;
 

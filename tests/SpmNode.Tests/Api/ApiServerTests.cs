@@ -4,8 +4,8 @@ using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
 using Microsoft.Extensions.Configuration;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

@@ -1,6 +1,5 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Roles;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

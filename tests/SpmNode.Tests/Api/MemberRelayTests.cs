@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Node.Mesh;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Api;

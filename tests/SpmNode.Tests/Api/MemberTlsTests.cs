@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Node.Mesh;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

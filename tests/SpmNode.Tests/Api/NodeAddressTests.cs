@@ -1,5 +1,5 @@
 using System.Net;
-using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.Api.Client;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 
@@ -93,7 +94,7 @@ public sealed class NodeCallsTests
         }
     }
 
-    sealed class RememberedTask : OvirtSpm.SpmNode.Api.ITaskService
+    sealed class RememberedTask : ITaskService
     {
         static readonly TaskReply running = new("t", "copy", "v", "running", 0.5, false, null, null, null);
 

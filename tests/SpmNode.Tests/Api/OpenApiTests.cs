@@ -10,7 +10,7 @@ namespace OvirtSpm.SpmNode.Tests.Api;
 
 public sealed class OpenApiTests : IAsyncLifetime
 {
-    const string Name = "src/SpmNode/Api/openapi.json";
+    const string Name = "src/Api/openapi.json";
 
     /// <summary>What a node in a script has not got.</summary>
     static readonly string[] refused = ["getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent"];

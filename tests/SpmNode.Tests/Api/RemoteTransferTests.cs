@@ -1,8 +1,8 @@
-using OvirtSpm.CommonPool.Images;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

@@ -1,7 +1,7 @@
-using OvirtSpm.CommonPool.Images;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
 using OvirtSpm.Tests.Doubles;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

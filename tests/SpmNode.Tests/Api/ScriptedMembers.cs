@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Node.Mesh;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

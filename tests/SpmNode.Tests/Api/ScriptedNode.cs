@@ -1,6 +1,5 @@
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Events;
 using OvirtSpm.SpmNode.Tests.Events;
 
 namespace OvirtSpm.SpmNode.Tests.Api;

@@ -1,6 +1,6 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tasks;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Tasks;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

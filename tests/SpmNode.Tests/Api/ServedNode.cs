@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
-using OvirtSpm.SpmNode.Api;
+using OvirtSpm.Api.Http;
 using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.SpmNode.Tests.Api;

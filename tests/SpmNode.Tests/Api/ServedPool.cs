@@ -1,9 +1,9 @@
-using OvirtSpm.BlockPool;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tasks;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Tasks;
+using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Api;

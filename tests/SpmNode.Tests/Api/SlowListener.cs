@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.Api.Client;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.SpmNode.Tests.Api;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Bench;
+using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.SpmNode.Tests.Bench;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Tests.Surface;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Tests.Cli;
 

@@ -1,5 +1,7 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Tests.Cli;
 

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Processes;
 using OvirtSpm.SpmNode.Tests.Api;
+using OvirtSpm.Terminal;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using OvirtSpm.SpmNode.Api;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;
 

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Tests.Api;
 

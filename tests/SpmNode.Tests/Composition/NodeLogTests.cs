@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Startup;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Hosting.Systemd;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.Tests.Doubles;
 

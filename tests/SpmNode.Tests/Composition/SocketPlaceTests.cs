@@ -1,7 +1,7 @@
 using System.Text;
-using OvirtSpm.Activation.Nbd;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.Node.Startup;
 using Xunit;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;

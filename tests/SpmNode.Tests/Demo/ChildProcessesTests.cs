@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.SpmNode.Tests.Demo;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Demo.Verification;
+using OvirtSpm.Tools.Demo;
+using OvirtSpm.Tools.Demo.Verification;
 
 namespace OvirtSpm.SpmNode.Tests.Demo;
 

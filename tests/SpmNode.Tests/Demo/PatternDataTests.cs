@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
-using OvirtSpm.SpmNode.Demo;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.SpmNode.Tests.Demo;
 

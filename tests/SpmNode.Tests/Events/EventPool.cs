@@ -1,10 +1,10 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Events;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Node.Events;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.SpmVolume;
 
 namespace OvirtSpm.SpmNode.Tests.Events;
 

@@ -1,10 +1,10 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
+using OvirtSpm.Node.Events;
 using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Events;
-using OvirtSpm.SpmNode.Node;
 using OvirtSpm.SpmNode.Tests.Api;
+using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.SpmNode.Tests.Events;
 

@@ -1,7 +1,7 @@
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Node;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Node.Hosting;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Events;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Persistence;
-using OvirtSpm.SpmNode.Events;
+using OvirtSpm.Node.Events;
 
 namespace OvirtSpm.SpmNode.Tests.Events;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Node;
+using OvirtSpm.Node.Hosting;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Events;

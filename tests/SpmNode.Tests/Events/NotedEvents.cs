@@ -1,5 +1,5 @@
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Events;
 
 namespace OvirtSpm.SpmNode.Tests.Events;
 

@@ -1,7 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases.HostId;
-using OvirtSpm.SpmNode.Node;
-using OvirtSpm.Tests.Doubles;
+using OvirtSpm.Node.Hosting;
 
 namespace OvirtSpm.SpmNode.Tests.Events;
 

@@ -1,9 +1,8 @@
 using System.Text;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Events;
-using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.EventLog;
-using OvirtSpm.Volumes.SpmVolume;
+using OvirtSpm.Formats.EventLog;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Node.Events;
 
 namespace OvirtSpm.SpmNode.Tests.Events;
 

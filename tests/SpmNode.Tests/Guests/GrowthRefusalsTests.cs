@@ -1,5 +1,5 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Guests;
+using OvirtSpm.Guests;
 using OvirtSpm.SpmNode.Tests.Events;
 using OvirtSpm.Tests.Doubles;
 

@@ -1,7 +1,7 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Guests;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Watermark;
-using OvirtSpm.SpmNode.Guests;
 using OvirtSpm.SpmNode.Tests.Events;
 using OvirtSpm.Tests.Doubles;
 

@@ -1,7 +1,7 @@
-using OvirtSpm.CommonPool.Hooks;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Tests.Doubles;
+using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.SpmNode.Tests.Hooks;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.CommonPool.Hooks;
 using OvirtSpm.Contracts;
-using OvirtSpm.Volumes.Journal;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.SpmNode.Tests.Hooks;
 

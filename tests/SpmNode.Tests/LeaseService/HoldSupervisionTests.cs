@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.LeaseService;
+using OvirtSpm.Node.LeaseService;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.LeaseService;

@@ -1,12 +1,12 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Hosts;
-using OvirtSpm.CommonPool.UserLeases;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Formats.Xleases;
 using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.Xleases;
 
 namespace OvirtSpm.SpmNode.Tests.LeaseService;
 

@@ -1,11 +1,11 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
 using OvirtSpm.Leases;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
-using OvirtSpm.SpmNode.LeaseService;
+using OvirtSpm.Node.LeaseService;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.LeaseService;

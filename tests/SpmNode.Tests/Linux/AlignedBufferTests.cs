@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

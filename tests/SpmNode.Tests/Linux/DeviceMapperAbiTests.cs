@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
-using OvirtSpm.Activation.Mapped;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Maps;
 using OvirtSpm.Tests.Doubles;
-using Message = OvirtSpm.SpmNode.Linux.DeviceMapperMessage;
+using Message = OvirtSpm.Linux.Maps.DeviceMapperMessage;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

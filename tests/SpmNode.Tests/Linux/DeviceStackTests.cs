@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Watchdogs;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

@@ -1,8 +1,8 @@
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Node.LeaseService;
+using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.LeaseService;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;

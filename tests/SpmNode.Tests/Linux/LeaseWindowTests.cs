@@ -1,4 +1,5 @@
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;

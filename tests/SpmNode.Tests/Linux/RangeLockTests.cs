@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;

@@ -1,8 +1,8 @@
-using OvirtSpm.Activation;
-using OvirtSpm.CommonPool.Devices;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.DataPath;
+using OvirtSpm.Linux;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.Tests.Doubles.Activation;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Processes;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

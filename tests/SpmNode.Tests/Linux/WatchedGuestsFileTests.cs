@@ -1,5 +1,5 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;
 

@@ -1,5 +1,6 @@
 using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Linux;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux;

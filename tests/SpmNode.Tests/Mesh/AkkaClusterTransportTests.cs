@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Mesh;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Mesh;
 using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

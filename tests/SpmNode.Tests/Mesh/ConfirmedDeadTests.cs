@@ -1,6 +1,6 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Node.Mesh;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Hosts;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Node.Mesh;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

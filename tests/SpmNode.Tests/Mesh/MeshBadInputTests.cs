@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Net.Security;
 using System.Net.Sockets;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Node.Mesh;
 using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Tests.Doubles;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Node.Mesh;
 using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Node.Mesh;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;
 

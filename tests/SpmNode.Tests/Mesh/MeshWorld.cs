@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Mesh;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Node.Mesh;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

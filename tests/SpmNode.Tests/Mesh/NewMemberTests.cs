@@ -1,10 +1,10 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Hosts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Cluster;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Node.Mesh;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Mesh;
 using OvirtSpm.SpmNode.Tests.Api;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

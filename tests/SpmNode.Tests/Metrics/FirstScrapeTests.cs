@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using OvirtSpm.Activation;
+using OvirtSpm.DataPath;
 using OvirtSpm.Monitor;
-using OvirtSpm.SpmNode.Metrics;
+using OvirtSpm.Node.Metrics;
 
 namespace OvirtSpm.SpmNode.Tests.Metrics;
 

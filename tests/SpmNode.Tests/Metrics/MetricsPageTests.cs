@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using FsCheck;
 using FsCheck.Fluent;
-using OvirtSpm.SpmNode.Metrics;
+using OvirtSpm.Node.Metrics;
 
 namespace OvirtSpm.SpmNode.Tests.Metrics;
 

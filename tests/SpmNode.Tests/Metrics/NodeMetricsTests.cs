@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Metrics;
+using OvirtSpm.Node.Metrics;
 
 namespace OvirtSpm.SpmNode.Tests.Metrics;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Configuration;
-using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Manual;
+using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.SpmNode.Tests.Surface;
 using OvirtSpm.Tests.Doubles;
 

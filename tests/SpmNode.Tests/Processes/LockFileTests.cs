@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Processes;

@@ -1,10 +1,10 @@
-using OvirtSpm.CommonPool.Devices;
-using OvirtSpm.CommonPool.Images;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Linux;
+using OvirtSpm.Qemu;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 

@@ -1,10 +1,10 @@
 using FsCheck;
 using FsCheck.Fluent;
-using OvirtSpm.CommonPool.Images;
-using OvirtSpm.SpmNode.Tests.Linux.Btrfs;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Local.Tests.Btrfs;
 using OvirtSpm.Tests;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.Qcow2;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.Activation.Nbd;
-using OvirtSpm.CommonPool.Images;
-using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.Qemu;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OvirtSpm.SpmNode.Qemu;
+using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using OvirtSpm.CommonPool.Images;
-using OvirtSpm.SpmNode.Qemu;
-using OvirtSpm.Volumes.Foreign;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Qemu;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 

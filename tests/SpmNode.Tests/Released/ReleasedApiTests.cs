@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using OvirtSpm.SpmNode.Tests.Metrics;
 using OvirtSpm.SpmNode.Tests.Surface;
-using OvirtSpm.Tests;
 
 namespace OvirtSpm.SpmNode.Tests.Released;
 
@@ -26,7 +25,7 @@ public sealed class ReleasedApiTests
     [Fact]
     public void Every_JSON_field_of_a_release_is_there_with_its_type()
     {
-        var document = JsonNode.Parse(File.ReadAllText(Path.Combine(Clone.Root, "src", "SpmNode", "Api", "openapi.json")))!;
+        var document = JsonNode.Parse(File.ReadAllText(Path.Combine(Clone.Root, "src", "Api", "openapi.json")))!;
         bool IsKept(string schema, string name, string type) =>
             document["components"]!["schemas"]![schema]?["properties"]?[name] is { } field
             && (type == "-" || $"{field["$ref"]}".EndsWith($"/{type}", StringComparison.Ordinal)

@@ -1,8 +1,8 @@
-using OvirtSpm.CommonPool.Hosts;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
 

@@ -1,7 +1,7 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
 

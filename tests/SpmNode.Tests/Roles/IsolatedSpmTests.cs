@@ -1,9 +1,9 @@
-using OvirtSpm.BlockDomain;
-using OvirtSpm.BlockPool.Terms;
-using OvirtSpm.CommonPool;
-using OvirtSpm.CommonPool.Hosts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
 

@@ -1,8 +1,8 @@
 using System.Net;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.CommonPool.Hosts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Node;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
-using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Roles;
+using OvirtSpm.Node.Roles;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;

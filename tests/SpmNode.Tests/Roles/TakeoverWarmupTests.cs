@@ -1,5 +1,6 @@
 using OvirtSpm.Leases;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Hosting;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
 

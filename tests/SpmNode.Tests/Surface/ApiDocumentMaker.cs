@@ -12,8 +12,8 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.OpenApi;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Tests.Api;
 using ProducesDefaultResponseTypeAttribute = Microsoft.AspNetCore.Mvc.ProducesDefaultResponseTypeAttribute;
 

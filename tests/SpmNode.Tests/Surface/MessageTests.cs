@@ -1,13 +1,15 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using OvirtSpm.SpmNode.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 
 public sealed class MessageTests
 {
     static readonly Assembly[] Ours =
-        [typeof(ApiServer).Assembly, .. new[] { "Activation", "BlockPool", "BlockDomain", "Contracts", "Leases", "LvmMetadata", "Volumes", "Monitor" }.Select(Assembly.Load)];
+    [
+        .. Directory.EnumerateFiles(Clone.At("src"), "*.csproj", SearchOption.AllDirectories)
+            .Select(project => Assembly.Load(Path.GetFileNameWithoutExtension(project).Replace("SpmNode", "spm", StringComparison.Ordinal))),
+    ];
 
     /// People read "no longer SPM: … ForeignRefused { Reason = …": a record that nobody gave words prints its fields.
     [Fact]

@@ -1,14 +1,14 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text.RegularExpressions;
-using OvirtSpm.Activation;
-using OvirtSpm.BlockDomain;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Metrics;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Metrics;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Hosting;
+using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Tests.Doubles;
-using OvirtSpm.Volumes.Sizes;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 

@@ -1,6 +1,6 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tasks;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Tasks;
 using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Tasks;

@@ -1,7 +1,7 @@
+using OvirtSpm.Api.Tasks;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Tasks;
 using OvirtSpm.SpmNode.Tests.Api;
-using TaskStatus = OvirtSpm.SpmNode.Tasks.TaskStatus;
+using TaskStatus = OvirtSpm.Api.Tasks.TaskStatus;
 
 namespace OvirtSpm.SpmNode.Tests.Tasks;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Terminal;
+using OvirtSpm.Contracts;
 
 namespace OvirtSpm.SpmNode.Tests.Terminal;
 

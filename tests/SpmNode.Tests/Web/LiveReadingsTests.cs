@@ -1,6 +1,6 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
-using OvirtSpm.SpmNode.Web;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Web;

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Web;
+using OvirtSpm.Api.Web;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
 

@@ -1,6 +1,6 @@
+using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Tests.Api;
-using OvirtSpm.SpmNode.Web;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
 

@@ -1,8 +1,6 @@
 using System.Net;
-using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Tests.Api;
-using OvirtSpm.SpmNode.Tests.People;
+using OvirtSpm.SpmNode.Tests.Auth;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
 

@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using Microsoft.Playwright;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Api;
 using OvirtSpm.SpmNode.Tests.Api;
-using OvirtSpm.SpmNode.Tests.People;
+using OvirtSpm.SpmNode.Tests.Auth;
 using static Microsoft.Playwright.Assertions;
 
 namespace OvirtSpm.SpmNode.Tests.Web;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.Interop.Nodes.Faults;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using OvirtSpm.BlockDomain;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Interop.Nodes.Faults;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Interop.Cli;
-using OvirtSpm.SpmNode.Cluster;
-using OvirtSpm.SpmNode.Demo;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Interop.Nodes.Faults;
 

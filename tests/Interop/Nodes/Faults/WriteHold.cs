@@ -1,5 +1,5 @@
 using System.Globalization;
-using OvirtSpm.SpmNode.Processes;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Interop.Nodes.Faults;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Nodes.Faults;
-using OvirtSpm.SpmNode.Cluster;
 
 namespace OvirtSpm.Interop.Nodes.Walk;
 

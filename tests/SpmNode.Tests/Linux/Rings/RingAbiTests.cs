@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Linux.Rings;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Rings;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux.Rings;

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
-using OvirtSpm.Activation.Tests.Nbd;
-using OvirtSpm.SpmNode.Linux.Rings;
+using OvirtSpm.DataPath.Tests.Nbd;
+using OvirtSpm.Linux.Rings;
 
 namespace OvirtSpm.SpmNode.Tests.Linux.Rings;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
-using OvirtSpm.SpmNode.Linux;
-using OvirtSpm.SpmNode.Linux.Rings;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Rings;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Linux.Rings;

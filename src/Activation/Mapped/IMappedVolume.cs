@@ -1,4 +1,0 @@
-namespace OvirtSpm.Activation.Mapped;
-
-/// <summary>A volume that guests reach through the kernel.</summary>
-interface IMappedVolume : ILiveVolume, IServedVolume;

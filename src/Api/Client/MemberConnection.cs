@@ -1,0 +1,68 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using OvirtSpm.Api.Http;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>HTTP with hosts of the pool: encrypted, and each end shows its key.</summary>
+/// <remarks>
+/// The addresses stay <c>http://</c>, as they stand on the LUN; which way a host speaks stands there, too, so nobody between them can say otherwise.
+/// Hosts of older versions say nothing. They are asked in plain HTTP by nodes that answer it themselves, and on one machine.
+/// </remarks>
+static class MemberConnection
+{
+    /// <param name="isOpen">This node answers plain HTTP from everywhere.</param>
+    public static SocketsHttpHandler CreateHandler(IMembers members, bool isOpen = false) => new()
+    {
+        // The first handshake of a busy host takes seconds. What a guest waits for has a shorter limit of its own.
+        ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false,
+        // An extend must not pay for a handshake.
+        PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, PooledConnectionLifetime = Timeout.InfiniteTimeSpan,
+        ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen || asked.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps, asked.DnsEndPoint, stop),
+    };
+
+    static bool IsMeant(IMembers members, DnsEndPoint host, X509Certificate2? shown)
+    {
+        var isMeant = shown is not null && members.IsAt(host.Host, host.Port, shown);
+        if (!isMeant)
+        {
+            members.Refuse($"{NodeAddress.Bracketed(host.Host)}:{host.Port}", answers: true);
+        }
+        return isMeant;
+    }
+
+    static async ValueTask<Stream> ConnectAsync(IMembers members, bool mayBePlain, DnsEndPoint host, CancellationToken stop)
+    {
+        await members.LookForAsync(host.Host, host.Port);
+        var isTls = members.SpeaksTls(host.Host, host.Port);
+        if (!isTls && !mayBePlain && !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(host.Host)}"))
+        {
+            throw new IOException("that host has no key on the LUN (as with an older version), and plain HTTP requires --insecure-listen");
+        }
+        var stream = await NodeSocket.ConnectAsync(host, stop);
+        if (!isTls)
+        {
+            return stream;
+        }
+        try
+        {
+            var tls = new SslStream(stream, leaveInnerStreamOpen: false);
+            await tls.AuthenticateAsClientAsync(
+                new SslClientAuthenticationOptions
+                {
+                    TargetHost = TlsListener.ServerName,
+                    ClientCertificateContext = SslStreamCertificateContext.Create(members.Certificate, null, offline: true),
+                    CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+                    RemoteCertificateValidationCallback = (_, shown, _, _) => IsMeant(members, host, shown as X509Certificate2),
+                },
+                stop);
+            return tls;
+        }
+        catch
+        {
+            await stream.DisposeAsync();
+            throw;
+        }
+    }
+}

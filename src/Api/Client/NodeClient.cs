@@ -1,0 +1,221 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Net.Http.Headers;
+using System.Net.Http.Json;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>A node's HTTP API as seen by the CLI and by other nodes. Redirects to the leader are followed.</summary>
+sealed class NodeClient : IStoragePool
+{
+    readonly NodeCalls calls;
+
+    /// <param name="isStrange">A node of another pool: it must not send this one to anybody, above all not back to this host.</param>
+    /// <param name="spm">What is known of this node, when it is asked because it is the SPM.</param>
+    public NodeClient(string url, TimeSpan? timeout = null, HttpMessageHandler? handler = null, SpmSilence? spm = null, bool isStrange = false)
+    {
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https" or LocalSocket.Scheme))
+        {
+            throw Refusal.Invalid($"'{url}' is not the address of a node: http://HOST:PORT is expected.");
+        }
+        calls = new NodeCalls(address, timeout ?? TimeSpan.FromMinutes(10), handler, spm, isStrange);
+    }
+
+    /// <summary>Others could read what is said.</summary>
+    public bool IsPlain => calls.Node.Scheme == Uri.UriSchemeHttp;
+
+    /// <summary>Asks another host of the pool through this node.</summary>
+    /// <param name="host">Its name or host id; null for this one.</param>
+    /// <exception cref="Refusal">There is no such host, or this node is too old to ask it and would do everything itself.</exception>
+    public async Task<NodeClient> OnAsync(string? host)
+    {
+        if (host is not null)
+        {
+            calls.Mean(host);
+            var answering = await StatusAsync();
+            if (answering.Name != host && $"{answering.HostId}" != host)
+            {
+                throw Refusal.Unavailable($"{Address} responds for itself instead of forwarding to '{host}': it runs an older version. "
+                    + $"Contact '{host}' directly.");
+            }
+        }
+        return this;
+    }
+
+    public string Address => calls.Node.OriginalString;
+
+    public Task<StatusReply> StatusAsync() => SendAsync<StatusReply>(HttpMethod.Get, "v1/status");
+
+    /// <summary>What time another host has, by its own clock; null when it does not say.</summary>
+    public Task<DateTimeOffset?> ClockOfAsync(string host) => calls.AskAsync("v1/status", () =>
+    {
+        var request = new HttpRequestMessage(HttpMethod.Get, "v1/status");
+        request.Headers.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
+        return request;
+    }, async content => (await content.ReadFromJsonAsync<StatusReply>(WireJson.Options))?.Time);
+
+    public Task<IReadOnlyList<HostReply>> HostsAsync() => SendAsync<IReadOnlyList<HostReply>>(HttpMethod.Get, "v1/hosts");
+
+    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        if (progress is not null && request is ITaskRequest { IsLong: true } work)
+        {
+            return (TReply)await new TaskWatch(this, progress, stop).RunAsync(work);
+        }
+        var (method, path, body) = PoolRoutes.CallOf(request);
+        return await SendAsync<TReply>(method, path, body);
+    }
+
+    /// <summary>Begins long work, and does not wait for its end.</summary>
+    public Task<TaskReply> BeginAsync(ITaskRequest request)
+    {
+        var (method, path, body) = PoolRoutes.CallOf(request);
+        return SendAsync<TaskReply>(method, path, body, later: true);
+    }
+
+    public Task<IReadOnlyList<TaskReply>> TasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/tasks");
+
+    /// <param name="wait">How long to wait for its end before answering.</param>
+    public async Task<TaskReply> TaskAsync(string task, TimeSpan wait = default)
+    {
+        var asked = Stopwatch.GetTimestamp();
+        var reply = await SendAsync<TaskReply>(
+            HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"{TaskPath(task)}?wait={wait.TotalSeconds:0.###}"));
+        var left = wait - Stopwatch.GetElapsedTime(asked);
+        if (!reply.HasEnded && left > TimeSpan.Zero)
+        {
+            // The next SPM answers at once for work that it knows from the journal only: a caller that waits for the end would ask all the time.
+            await Task.Delay(left);
+        }
+        return reply;
+    }
+
+    public Task<TaskReply> CancelTaskAsync(string task) => SendAsync<TaskReply>(HttpMethod.Delete, TaskPath(task));
+
+    /// <summary>Cancels it and waits for its end, if anybody is there to be told.</summary>
+    public async Task EndTaskAsync(string task)
+    {
+        try
+        {
+            await CancelTaskAsync(task);
+            while (!(await TaskAsync(task, TimeSpan.FromSeconds(1))).HasEnded)
+            {
+            }
+        }
+        catch (Refusal)
+        {
+            // What it held ends with it, or by its own patience. Why the caller stopped is what counts.
+        }
+    }
+
+    public Task<TransferReply> BeginUploadAsync(UploadRequest request) => SendAsync<TransferReply>(HttpMethod.Post, "v1/uploads", request);
+
+    public Task<TransferReply> BeginDownloadAsync(string reference, string request, string? since = null) => SendAsync<TransferReply>(
+        HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/downloads?request={Uri.EscapeDataString(request)}{(since is null ? "" : $"&since={Uri.EscapeDataString(since)}")}");
+
+    public Task<IReadOnlyList<ExtentReply>> ExtentsAsync(string transfer) => SendAsync<IReadOnlyList<ExtentReply>>(HttpMethod.Get, Transfer(transfer) + "/extents");
+
+    public Task<TransferReply> ChangeUploadAsync(string transfer, UploadChange change) => SendAsync<TransferReply>(HttpMethod.Patch, Transfer(transfer) + "/content", change);
+
+    /// <summary>A piece of an upload. Sent again, it comes to the same.</summary>
+    public Task<TransferReply> PutAsync(string transfer, long offsetBytes, ReadOnlyMemory<byte> data) => AskAsync<TransferReply>("v1/transfers", () =>
+    {
+        var request = new HttpRequestMessage(HttpMethod.Put, Transfer(transfer) + "/content") { Content = new ReadOnlyMemoryContent(data) };
+        request.Content.Headers.ContentRange = new ContentRangeHeaderValue(offsetBytes, offsetBytes + data.Length - 1);
+        return request;
+    });
+
+    /// <summary>A piece of a download, all of it or an error.</summary>
+    public Task<byte[]> GetAsync(string transfer, long offsetBytes, int length) => ReadAsync(Transfer(transfer) + "/content", offsetBytes, length);
+
+    public Task<DepartureReply> BeginDepartureAsync(DepartureRequest request) => SendAsync<DepartureReply>(HttpMethod.Post, "v1/departures", request);
+
+    /// <summary>A piece of a volume that leaves, all of it or an error.</summary>
+    public Task<byte[]> GetAsync(string departure, Guid volume, long offsetBytes, int length) =>
+        ReadAsync($"{Transfer(departure)}/volumes/{volume}/content", offsetBytes, length);
+
+    public Task<TransferReply> TransferAsync(string transfer) => SendAsync<TransferReply>(HttpMethod.Get, Transfer(transfer));
+
+    async Task<byte[]> ReadAsync(string path, long offsetBytes, int length)
+    {
+        var bytes = await calls.AskAsync(path, () =>
+        {
+            var request = new HttpRequestMessage(HttpMethod.Get, path);
+            request.Headers.Range = new RangeHeaderValue(offsetBytes, offsetBytes + length - 1);
+            return request;
+        }, content => content.ReadAsByteArrayAsync());
+        return bytes.Length == length ? bytes : throw Refusal.Unavailable(
+            $"{calls.Node} sent {bytes.Length} bytes, but {length} were requested. Is that a node?");
+    }
+
+    public Task<VolumeReply> FinishTransferAsync(string transfer) => SendAsync<VolumeReply>(HttpMethod.Post, Transfer(transfer) + "/finish");
+
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false) =>
+        SendAsync<ActivateVolumeReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/activate?readOnly={(readOnly ? "true" : "false")}{(exclusive ? "&exclusive=true" : "")}");
+
+    public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>
+        SendAsync<VolumeReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/deactivate{(force ? "?force=true" : "")}");
+
+    public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => SendAsync<ActivateVolumeReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/migrate-prepare");
+
+    public Task<TaskReply> BeginAsync(GuestWork work) => SendAsync<TaskReply>(HttpMethod.Post, "v1/guest-tasks", work with { Id = work.Id ?? Guid.NewGuid() });
+
+    public Task<IReadOnlyList<TaskReply>> GuestTasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/guest-tasks");
+
+    public Task<TaskReply> FinishBackupAsync(string task) => SendAsync<TaskReply>(HttpMethod.Post, $"v1/guest-tasks/{Uri.EscapeDataString(task)}/finish");
+
+    public Task<PeerReply> AskPeerAsync(PeerStep step) => SendAsync<PeerReply>(HttpMethod.Post, "v1/peer-steps", step);
+
+    public Task<IReadOnlyList<GuestReply>> GuestsAsync() => SendAsync<IReadOnlyList<GuestReply>>(HttpMethod.Get, "v1/guests");
+
+    public Task<GuestReply> WatchGuestAsync(WatchGuestRequest request) => SendAsync<GuestReply>(HttpMethod.Post, "v1/guests", request);
+
+    /// <returns>Whom it watches still.</returns>
+    public Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name) =>
+        SendAsync<IReadOnlyList<GuestReply>>(HttpMethod.Delete, "v1/guests/" + Uri.EscapeDataString(name));
+
+    /// <summary>Sent once: another one would be made for each.</summary>
+    public Task<AuthorityReply> RenewAuthorityAsync() => SendAsync<AuthorityReply>(HttpMethod.Post, "v1/authority/renew", once: true);
+
+    public Task<HandOverReply> HandOverAsync(HandOverRequest request) => SendAsync<HandOverReply>(HttpMethod.Post, "v1/handover", request);
+
+    public Task<RekeyReply> RekeyAsync() => SendAsync<RekeyReply>(HttpMethod.Post, "v1/rekey");
+
+    public Task<HandOverNoticeReply> TellAsync(HandOverNotice notice) => SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
+
+    /// <summary>Sent once: an event must not stand in the history twice.</summary>
+    public Task<EventNoticeReply> TellAsync(EventNotice notice) => SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);
+
+    public Task<HostWishesReply> WishAsync(string host, HostWishesRequest request) =>
+        SendAsync<HostWishesReply>(HttpMethod.Post, $"v1/hosts/{Uri.EscapeDataString(host)}/wishes", request);
+
+    public Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request) =>
+        SendAsync<ConfirmDeadReply>(HttpMethod.Post, $"v1/hosts/{Uri.EscapeDataString(host)}/confirm-dead", request);
+
+    public ValueTask DisposeAsync()
+    {
+        calls.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    static string TaskPath(string task) => $"v1/{(LiveMark.TryParseTask(task, out _, out _) ? "guest-tasks" : "tasks")}/{Uri.EscapeDataString(task)}";
+
+    static string Transfer(string transfer) => "v1/transfers/" + Uri.EscapeDataString(transfer);
+
+    Task<T> SendAsync<T>(HttpMethod method, string path, object? body = null, bool later = false, bool once = false) => AskAsync<T>(path, () =>
+    {
+        var request = new HttpRequestMessage(method, path) { Content = body is null ? null : JsonContent.Create(body, options: WireJson.Options) };
+        if (later)
+        {
+            request.Headers.Add("Prefer", "respond-async");
+        }
+        return request;
+    }, once);
+
+    Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, bool once = false) => calls.AskAsync(path, ask, async content =>
+        await content.ReadFromJsonAsync<T>(WireJson.Options) ?? throw Refusal.Unavailable(
+            $"{calls.Node}{path} returned an empty response."), once);
+}

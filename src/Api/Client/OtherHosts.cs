@@ -1,0 +1,23 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Web;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>Asks hosts of the pool for the page of this one, as a host of the pool.</summary>
+/// <param name="isOpen">This node answers plain HTTP from everywhere, and speaks it with hosts that have no key.</param>
+sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisposable
+{
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    readonly MemberClients clients = new(Patience, members, isOpen);
+
+    public async Task<HostLook> AskAsync(string url)
+    {
+        var client = clients.At(url);
+        var (status, guests) = (client.StatusAsync(), client.GuestsAsync());
+        await Task.WhenAll(status, guests);
+        return new HostLook(await status, await guests, (await status).Role == HostLook.Leading ? await client.TasksAsync() : null);
+    }
+
+    public ValueTask DisposeAsync() => clients.DisposeAsync();
+}

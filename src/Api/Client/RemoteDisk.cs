@@ -1,0 +1,125 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>A volume of another domain as a disk that is read: a download from its SPM, of one moment.</summary>
+/// <param name="name">For people: what is read.</param>
+sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : IRawDisk
+{
+    static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(1);
+
+    /// <summary>However busy the other side is, nobody here waits longer to be let go.</summary>
+    static readonly TimeSpan PartingLimit = TimeSpan.FromSeconds(5);
+
+    volatile bool isBroken;
+
+    public long SizeBytes => transfer.SizeBytes;
+
+    /// <param name="url">Any node of the domain.</param>
+    /// <param name="token">Null: as this program's environment says.</param>
+    /// <exception cref="Refusal">Nobody answers, or there is no such volume.</exception>
+    public static Task<RemoteDisk> OpenAsync(string url, string? token, string reference, string name, CancellationToken stop) => AskAsync(name, async () =>
+    {
+        NodeClient Connect(string address) => TokenClient.Of(
+            address, token ?? Environment.GetEnvironmentVariable("SPM_TOKEN"), AnswerLimit, spm: null, isStrange: true,
+            token is null ? "SPM_TOKEN" : "the part before the '@'");
+
+        var asked = Connect(url);
+        NodeClient? spm = null;
+        try
+        {
+            var status = await asked.StatusAsync().WaitAsync(stop);
+            spm = status switch
+            {
+                { LeaderUrl: null or "" } => throw Refusal.Unavailable(
+                    "there is currently no SPM, or its address is unknown. Try again in a few seconds."),
+                _ when status.LeaderId == status.HostId || status.PassesOn => asked,
+                _ => Connect(status.LeaderUrl),
+            };
+            var id = new RequestIds(0, Guid.NewGuid()).Next();
+            try
+            {
+                return new RemoteDisk(spm, await spm.BeginDownloadAsync(reference, id).WaitAsync(stop), name);
+            }
+            catch (OperationCanceledException)
+            {
+                await EndAsync(spm, id);
+                throw;
+            }
+        }
+        catch
+        {
+            await (spm?.DisposeAsync() ?? ValueTask.CompletedTask);
+            throw;
+        }
+        finally
+        {
+            if (spm != asked)
+            {
+                await asked.DisposeAsync();
+            }
+        }
+    });
+
+    public Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) => UseAsync(async () =>
+    {
+        (await spm.GetAsync(transfer.Transfer, offsetBytes, buffer.Length).WaitAsync(stop)).CopyTo(buffer);
+        return true;
+    });
+
+    public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => UseAsync<IReadOnlyList<DiskRun>>(async () =>
+        [.. (await spm.ExtentsAsync(transfer.Transfer).WaitAsync(stop)).Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero))]);
+
+    public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) => throw new NotSupportedException();
+
+    public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) => throw new NotSupportedException();
+
+    public Task FlushAsync(CancellationToken stop) => throw new NotSupportedException();
+
+    /// <summary>The other side keeps the volume as it is until it is told.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await (isBroken ? EndAsync(spm, transfer.Transfer) : PartAsync(spm.FinishTransferAsync(transfer.Transfer)));
+        await spm.DisposeAsync();
+    }
+
+    static Task EndAsync(NodeClient spm, string transfer) => PartAsync(spm.EndTaskAsync(transfer));
+
+    static async Task PartAsync(Task parting)
+    {
+        try
+        {
+            await parting.WaitAsync(PartingLimit);
+        }
+        catch (Exception silent) when (silent is Refusal or TimeoutException)
+        {
+            // It ends the download itself when nobody has read for a while.
+        }
+    }
+
+    async Task<T> UseAsync<T>(Func<Task<T>> ask)
+    {
+        try
+        {
+            return await AskAsync(name, ask);
+        }
+        catch
+        {
+            isBroken = true;
+            throw;
+        }
+    }
+
+    static async Task<T> AskAsync<T>(string name, Func<Task<T>> ask)
+    {
+        try
+        {
+            return await ask();
+        }
+        catch (Refusal refusal)
+        {
+            throw new Refusal(refusal.Code, $"{name} cannot be read: {refusal.Message}");
+        }
+    }
+}

@@ -1,0 +1,159 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>Makes of a raw disk in a file a new file of another format.</summary>
+delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop);
+
+/// <summary>Brings disks in and out through the SPM: the files are this host's, the contents go over HTTP, and what reads as zeros does not.</summary>
+/// <param name="open">What a file reads as.</param>
+sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
+{
+    const int PieceBytes = 4 << 20;
+
+    readonly NodeClient asked = TokenClient.OfUser(url);
+    readonly RequestIds ids = new(0, Guid.NewGuid());
+
+    public async Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var disk = await open(file, stop);
+        var runs = await disk.RunsAsync(stop);
+        await using var spm = await LeaderAsync();
+        var transfer = await spm.BeginUploadAsync(new UploadRequest(file.VirtualSizeBytes, request));
+        return await InAsync(spm, transfer.Transfer, stop, async () =>
+        {
+            foreach (var run in runs)
+            {
+                // QEMU counts whole sectors: what it adds behind the end is not part of the disk.
+                await SendAsync(spm, transfer.Transfer, disk, run with { Length = Math.Min(run.Length, file.VirtualSizeBytes - run.Start) }, at => progress.Report((double)at / file.VirtualSizeBytes), stop);
+            }
+            file.RequireUnchanged();
+            return await spm.FinishTransferAsync(transfer.Transfer);
+        });
+    }
+
+    public async Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var spm = await LeaderAsync();
+        var transfer = await spm.BeginDownloadAsync(reference, ids.Next());
+        var raw = format == DiskFormat.Raw ? path : path + ".raw";
+        try
+        {
+            await InAsync(spm, transfer.Transfer, stop, async () =>
+            {
+                await using (var file = new FileStream(raw, FileMode.CreateNew))
+                {
+                    file.SetLength(transfer.SizeBytes);
+                    foreach (var extent in await spm.ExtentsAsync(transfer.Transfer))
+                    {
+                        await ReceiveAsync(spm, transfer.Transfer, file, extent, at => progress.Report((double)at / transfer.SizeBytes), stop);
+                    }
+                }
+                return await spm.FinishTransferAsync(transfer.Transfer);
+            });
+            if (raw != path)
+            {
+                await convert(raw, path, format, progress, stop);
+            }
+        }
+        finally
+        {
+            if (raw != path)
+            {
+                File.Delete(raw);
+            }
+        }
+    }
+
+    public async Task ExportSinceAsync(string reference, string since, string path, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var spm = await LeaderAsync();
+        var transfer = await spm.BeginDownloadAsync(reference, ids.Next(), since);
+        await InAsync(spm, transfer.Transfer, stop, async () =>
+        {
+            await using (var file = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, useAsync: true))
+            {
+                var runs = (await spm.ExtentsAsync(transfer.Transfer)).Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero, extent.Same ?? false)).ToList();
+                await DifferenceImage.WriteAsync(
+                    file, transfer.SizeBytes, runs, async (at, buffer) => (await spm.GetAsync(transfer.Transfer, at, buffer.Length)).CopyTo(buffer), progress, stop);
+            }
+            return await spm.FinishTransferAsync(transfer.Transfer);
+        });
+    }
+
+    public ValueTask DisposeAsync() => asked.DisposeAsync();
+
+    static async Task SendAsync(NodeClient spm, string transfer, IRawDisk disk, DiskRun run, Action<long> sent, CancellationToken stop)
+    {
+        var buffer = run.Zero ? [] : new byte[PieceBytes];
+        for (var at = run.Start; at < run.Start + run.Length;)
+        {
+            stop.ThrowIfCancellationRequested();
+            var left = run.Start + run.Length - at;
+            var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, left));
+            if (!run.Zero)
+            {
+                await disk.ReadAsync(at, piece, CancellationToken.None);
+            }
+            var zero = piece.Span.IndexOfAnyExcept((byte)0) < 0;
+            var length = run.Zero ? left : piece.Length;
+            await (zero ? spm.ChangeUploadAsync(transfer, new UploadChange.Zero(at, length)) : spm.PutAsync(transfer, at, piece));
+            at += length;
+            sent(at);
+        }
+    }
+
+    static async Task ReceiveAsync(NodeClient spm, string transfer, FileStream file, ExtentReply extent, Action<long> came, CancellationToken stop)
+    {
+        for (var at = extent.Start; !extent.Zero && at < extent.Start + extent.Length; at += PieceBytes)
+        {
+            stop.ThrowIfCancellationRequested();
+            var bytes = await spm.GetAsync(transfer, at, (int)Math.Min(PieceBytes, extent.Start + extent.Length - at));
+            if (bytes.AsSpan().IndexOfAnyExcept((byte)0) >= 0)
+            {
+                await RandomAccess.WriteAsync(file.SafeFileHandle, bytes, at, CancellationToken.None);
+            }
+            came(at + bytes.Length);
+        }
+    }
+
+    /// <summary>However it ends, the SPM does not wait for us any longer.</summary>
+    static async Task<T> InAsync<T>(NodeClient spm, string transfer, CancellationToken stop, Func<Task<T>> act)
+    {
+        try
+        {
+            return await act();
+        }
+        catch
+        {
+            // Ctrl-C reaches the tools that read the file, too, and 'spm task cancel' takes the transfer away: what fails then is only a consequence.
+            var cancelled = stop.IsCancellationRequested || await StateAsync(spm, transfer) is "cancelling" or "cancelled";
+            await spm.EndTaskAsync(transfer);
+            if (cancelled && await StateAsync(spm, transfer) == "cancelled")
+            {
+                throw new WorkCancelledException("the transfer was cancelled and rolled back.");
+            }
+            throw;
+        }
+    }
+
+    /// <returns>Null when the SPM does not say.</returns>
+    static async Task<string?> StateAsync(NodeClient spm, string transfer)
+    {
+        try
+        {
+            return (await spm.TaskAsync(transfer)).State;
+        }
+        catch (Refusal)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Straight to the SPM: a redirect would send every piece twice. When it is the node that was asked, in the same way: this user may have no other.</summary>
+    async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
+        ? TokenClient.OfUser(status.LeaderId == status.HostId || status.PassesOn ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
+        : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.");
+}

@@ -1,0 +1,128 @@
+using System.Net.Http.Headers;
+using System.Net.Http.Json;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>HTTPS with a pool from another machine, with a token. The secret is sent only when the other end has proven that it is a host of the token's pool.</summary>
+/// <remarks>
+/// A token names the pool's authority by the hash of its key. The other end is asked for the authority first, over a connection that is not
+/// believed yet. Then all connections count by what the authority signed: neither a name nor a clock, so it works through tunnels, too.
+/// </remarks>
+sealed class TokenConnection : DelegatingHandler
+{
+    const string AuthorityPath = "/v1/authority";
+
+    readonly IReadOnlyList<AccessToken> tokens;
+    readonly bool isHere;
+    readonly SemaphoreSlim one = new(1);
+    readonly List<X509Certificate2> unproven = [];
+    volatile X509Certificate2? authority;
+    AccessToken? mine;
+    volatile bool isKnown;
+
+    /// <param name="tokens">Those of several pools: each node gets its own pool's.</param>
+    /// <param name="isHere">The node is on this machine, and knows its users without a token, too.</param>
+    public TokenConnection(IReadOnlyList<AccessToken> tokens, bool isHere = false)
+    {
+        (this.tokens, this.isHere) = (tokens, isHere);
+        InnerHandler = new SocketsHttpHandler
+        {
+            ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+            ConnectCallback = (asked, stop) => NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
+            SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 key && MayTalk(key) },
+        };
+    }
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        if (!isKnown)
+        {
+            await one.WaitAsync(cancellationToken);
+            try
+            {
+                mine = isKnown ? mine : await IntroduceAsync(new Uri(request.RequestUri!, AuthorityPath), cancellationToken);
+                isKnown = true;
+            }
+            finally
+            {
+                one.Release();
+            }
+        }
+        request.Headers.Host = TlsListener.PoolName;
+        request.Headers.Authorization = mine is null ? null : new AuthenticationHeaderValue("Bearer", mine.Reveal());
+        return await base.SendAsync(request, cancellationToken);
+    }
+
+    /// <returns>Null where a node of this machine is asked without one.</returns>
+    async Task<AccessToken?> IntroduceAsync(Uri address, CancellationToken stop)
+    {
+        var node = address.GetLeftPart(UriPartial.Authority);
+        // By this name HttpClient asks for the certificate, too.
+        using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { Host = TlsListener.PoolName } };
+        using var response = await base.SendAsync(request, stop);
+        if (!response.IsSuccessStatusCode || await ReadAsync(response) is not { } named)
+        {
+            throw Refusal.Unavailable($"{node} does not identify its pool, so no token was sent. "
+                + "A node that has just started needs a few seconds; older versions do not accept tokens.");
+        }
+        var pin = AccessToken.PinOf(named);
+        var fitting = tokens.FirstOrDefault(token => token.Pin == pin);
+        if (fitting is null && !isHere)
+        {
+            throw new Refusal(RefusalCode.Denied, $"SPM_TOKEN has no token for the pool of {node}, so nothing was sent. "
+                + $"Tokens of that pool begin with {AccessToken.Kind}.{pin}; 'spm access list' on one of its hosts shows them.");
+        }
+        authority = named;
+        return unproven.TrueForAll(IsSigned) ? fitting
+            : throw new Refusal(RefusalCode.Denied, $"the server at {node} did not authenticate as a host of the pool, "
+                + "so no token was sent. Is something intercepting the connection?");
+    }
+
+    static async Task<X509Certificate2?> ReadAsync(HttpResponseMessage response)
+    {
+        try
+        {
+            return await response.Content.ReadFromJsonAsync<AuthorityReply>(WireJson.Options) is { Certificate.Length: > 0 } told ? X509Certificate2.CreateFromPem(told.Certificate) : null;
+        }
+        catch (Exception other) when (other is JsonException or CryptographicException)
+        {
+            return null;
+        }
+    }
+
+    bool MayTalk(X509Certificate2 shown)
+    {
+        if (authority is not null)
+        {
+            return IsSigned(shown);
+        }
+        unproven.Add(X509CertificateLoader.LoadCertificate(shown.RawData));
+        return true;
+    }
+
+    bool IsSigned(X509Certificate2 shown)
+    {
+        using var chain = new X509Chain();
+        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        chain.ChainPolicy.CustomTrustStore.Add(authority!);
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.DisableCertificateDownloads = true;
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        return chain.Build(shown);
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            one.Dispose();
+        }
+        base.Dispose(disposing);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>Lets a request through when whoever sent it has the role of its route.</summary>
+/// <param name="members">The hosts of the pool; null where they show no keys.</param>
+/// <param name="auth">Authenticates remote users; null where no tokens are known.</param>
+sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? auth = null)
+{
+    /// <summary>For whom a host of the pool asks: believed from these only.</summary>
+    public const string CallerHeader = "Spm-Caller";
+
+    /// <summary>Once a connection, and only when a route wants to know: who is at the other end of it does not change.</summary>
+    public ConnectionDelegate Remember(ConnectionDelegate next) => connection =>
+    {
+        if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket })
+        {
+            connection.Features.Set(new Asking(socket, callers));
+        }
+        return next(connection);
+    };
+
+    public Task CheckAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.GetEndpoint() is not RouteEndpoint route)
+        {
+            return next(context);
+        }
+        return route.Metadata.GetMetadata<RequiredRole>()?.Least switch
+        {
+            Role.None => next(context),
+            { } least when context.Connection.ClientCertificate is not null => AskMemberAsync(least, context, next),
+            { } least when auth is not null && TokenOf(context.Request) is { } shown => AskTokenAsync(shown, least, context, next),
+            // Read every few seconds: nobody is looked for who sees it in any case.
+            Role.Metrics when context.Features.Get<Asking>() is { IsElsewhere: false } => next(context),
+            { } least when context.Features.Get<Asking>() is { } asking => asking.Known is { } known && known.Role >= least ? next(context) : AskAsync(asking, least, context, next),
+            _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "access denied: this route has no required role defined."),
+        };
+    }
+
+    /// <summary>For what only some of those may ask who may use the route.</summary>
+    /// <exception cref="Refusal">Whoever asks may not.</exception>
+    public static T Require<T>(HttpContext context, Role least, T request) => CallerOf(context) is var caller && caller?.Role >= least
+        ? request : throw new Refusal(RefusalCode.Denied, Lacks(caller ?? new Caller(Role.None, "somebody"), least));
+
+    /// <returns>The one behind a request that was let in; null when its route does not ask for him.</returns>
+    public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Asking>()?.Known;
+
+    /// <summary>Asked of the LUN's keys with every request: a host that was declared dead has no say on a connection that it kept.</summary>
+    async Task AskMemberAsync(Role least, HttpContext context, RequestDelegate next)
+    {
+        if (members is null || await members.FindAsync(context.Connection.ClientCertificate!) is not { } host)
+        {
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
+                "the presented key does not belong to any host of this pool.");
+            return;
+        }
+        var named = context.Request.Headers[CallerHeader];
+        var caller = named.Count == 0 ? new Caller(Role.Member, $"host id {host}")
+            // A role that this version does not know is none.
+            : Caller.Of(named.ToString()) is { } person ? person with { Who = $"{person.Who}, through host id {host}" }
+            : new Caller(Role.None, $"an unidentified client, through host id {host},");
+        await LetInAsync(caller, least, context, next);
+    }
+
+    /// <remarks>Other kinds of authorization are for whatever stands before a node, and were never looked at here.</remarks>
+    public static string? TokenOf(HttpRequest request) =>
+        (request.Headers.Authorization.ToString() is var header && header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase) ? header[7..].Trim() : PageCookie.TokenOf(request)) is { } token
+        && token.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal) ? token : null;
+
+    async Task AskTokenAsync(string shown, Role least, HttpContext context, RequestDelegate next)
+    {
+        if (!context.Request.IsHttps && context.Features.Get<Asking>() is { IsElsewhere: true })
+        {
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
+                "this token was sent unencrypted and may be compromised. Revoke it with 'spm access remove', "
+                + "and use a new one over https.");
+            return;
+        }
+        if (AccessToken.Parse(shown) is not { } token || await auth!.FindAsync(token) is not { } caller)
+        {
+            PageCookie.Forget(context);
+            await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
+                "this token is not valid: it was revoked, has expired, or belongs to another pool. "
+                + "'spm access list' on a host of the pool shows who has access.");
+            return;
+        }
+        await LetInAsync(caller, least, context, next);
+    }
+
+    static Task LetInAsync(Caller caller, Role least, HttpContext context, RequestDelegate next)
+    {
+        context.Features.Set(caller);
+        return caller.Role >= least ? next(context) : RefuseAsync(caller, least, context);
+    }
+
+    static async Task AskAsync(Asking asking, Role least, HttpContext context, RequestDelegate next)
+    {
+        var caller = await asking.FindAsync();
+        if (caller?.Role >= least)
+        {
+            await next(context);
+            return;
+        }
+        await RefuseAsync(caller, least, context);
+    }
+
+    static Task RefuseAsync(Caller? caller, Role least, HttpContext context) => caller switch
+    {
+        null => Denial.WriteAsync(
+            context, StatusCodes.Status401Unauthorized,
+            "this node cannot identify the local user, for example because the connection was forwarded. "
+            + "Run the command as root without --url, or start the node with --loopback open."),
+        { Role: Role.None, HasToken: false } when context.Features.Get<Asking>() is { IsElsewhere: true } => Denial.WriteAsync(
+            context, StatusCodes.Status401Unauthorized,
+            $"{caller.Who} may not access this node without a token. Create one with 'spm access add' on a host of the pool; "
+            + "pass it in SPM_TOKEN, or over https as 'Authorization: Bearer'."),
+        { Role: Role.None or Role.Metrics, HasToken: false } => Denial.WriteAsync(
+            context, StatusCodes.Status401Unauthorized,
+            $"{caller.Who} may not access this node. Run the command on the node's host without --url, "
+            + "as root or as a member of the node's --admin-group."),
+        _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, Lacks(caller, least)),
+    };
+
+    static string Lacks(Caller caller, Role least) =>
+        $"{caller.Who} has the role {Word(caller.Role)}, but this request requires {Word(least)}. "
+        + $"{(caller.HasToken ? "Use another token." : "Run the command as root.")}";
+
+    static string Word(Role role) => role.ToString().ToLowerInvariant();
+
+    sealed class Asking(Socket socket, ICallers callers)
+    {
+        public Caller? Known { get; private set; }
+
+        public bool IsElsewhere { get; } = Locality.IsElsewhere(socket);
+
+        public async ValueTask<Caller?> FindAsync() => Known ??= await callers.FindAsync(socket);
+    }
+}

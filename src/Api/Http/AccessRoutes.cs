@@ -1,0 +1,20 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>The authority's key among hosts, and a new one; who has access is asked as everything else of the pool (<see cref="PoolRoutes"/>).</summary>
+static class AccessRoutes
+{
+    public static void Map(WebApplication app, INodeService node, IRemoteAuth? auth)
+    {
+        app.MapGet("/v1/authority/key", Role.Member, (HttpContext http) =>
+            // Root reads the file; everybody else would only carry it away.
+            Access.CallerOf(http) is not { Role: Role.Member } ? throw new Refusal(RefusalCode.Denied,
+                "the CA key is only sent to hosts of the pool.")
+            : auth?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the pool's CA key."));
+        app.MapPost("/v1/authority/renew", Role.Admin, (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => ApiServer.Noted(
+            node, http, "access ca --renew", auth?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
+    }
+}

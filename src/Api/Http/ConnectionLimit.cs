@@ -1,0 +1,73 @@
+using System.Globalization;
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>Bounds the connections to the node's port, which need no role: guests' disks and the LUN need file descriptors, too.</summary>
+/// <param name="most">In total. One address gets half of it, so that it cannot keep the other hosts out.</param>
+/// <param name="warn">Told when connections begin to be refused.</param>
+sealed class ConnectionLimit(int most, Action<string>? warn)
+{
+    const int Most = 16384;
+
+    readonly Dictionary<IPAddress, int> open = [];
+    int total;
+    bool hasWarned;
+
+    /// <summary>A quarter of the files that this process may open.</summary>
+    public static int OfThisProcess() =>
+        File.ReadLines("/proc/self/limits").FirstOrDefault(line => line.StartsWith("Max open files", StringComparison.Ordinal))
+            ?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
+        && int.TryParse(soft, CultureInfo.InvariantCulture, out var files) ? Math.Min(Most, files / 4) : Most;
+
+    public ConnectionDelegate Guard(ConnectionDelegate next) => async connection =>
+    {
+        var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
+        if (!TryEnter(address))
+        {
+            connection.Abort();
+            return;
+        }
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            Leave(address);
+        }
+    };
+
+    bool TryEnter(IPAddress address)
+    {
+        lock (open)
+        {
+            var own = open.GetValueOrDefault(address);
+            if (total < most && own < most / 2)
+            {
+                (open[address], total) = (own + 1, total + 1);
+                return true;
+            }
+            if (!hasWarned)
+            {
+                hasWarned = true;
+                warn?.Invoke($"refused a connection from {address}, which has {own} of {total} open connections. "
+                    + $"The limits are {most / 2} for one address and {most} in total");
+            }
+            return false;
+        }
+    }
+
+    void Leave(IPAddress address)
+    {
+        lock (open)
+        {
+            hasWarned &= --total > most / 4;
+            if (--open[address] == 0)
+            {
+                open.Remove(address);
+            }
+        }
+    }
+}

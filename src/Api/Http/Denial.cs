@@ -1,0 +1,15 @@
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>The answer to somebody who may not ask.</summary>
+static class Denial
+{
+    public static Task WriteAsync(HttpContext context, int status, string why)
+    {
+        context.Response.StatusCode = status;
+        Audit.Refuse(context, why);
+        return context.Response.WriteAsJsonAsync(new ErrorReply(why, nameof(RefusalCode.Denied)), WireJson.Options);
+    }
+}

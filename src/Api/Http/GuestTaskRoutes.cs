@@ -1,0 +1,27 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary><c>/v1/guest-tasks</c>: answered by the node that watches the guest, whoever is SPM.</summary>
+static class GuestTaskRoutes
+{
+    public static void Map(WebApplication app, INodeService node)
+    {
+        IGuestTasks Tasks() => node.GuestTasks ?? throw Refusal.Unsupported(LocalDomain.NoChains);
+
+        app.MapGet("/v1/guest-tasks", Role.Viewer, () => node.GuestTasks?.List() ?? []);
+        app.MapPost("/v1/guest-tasks", Role.Operator, (GuestWork work, HttpRequest http) =>
+        {
+            // The node asks the other pool as root; QEMU sends the guest's memory to an address.
+            Access.Require(http.HttpContext, work is GuestWork.Move or GuestWork.Migrate { Via: not null } ? Role.Admin : Role.Operator, work);
+            return ApiServer.Noted(node, http, $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs", Tasks().BeginAsync(work));
+        });
+        app.MapGet("/v1/guest-tasks/{task}", Role.Viewer, (string task, double? wait) => Tasks().GetAsync(task, TaskRoutes.Wait(wait)));
+        app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, (string task) => Tasks().Cancel(task));
+        app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, (string task) => Tasks().Finish(task));
+        app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, (string volume) => Tasks().PrepareMigrationAsync(volume));
+        app.MapPost("/v1/peer-steps", Role.Member, (PeerStep step) => Tasks().AnswerAsync(step));
+    }
+}

@@ -1,0 +1,27 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>Volumes that go to another domain: the SPM there, which was asked for its arrival, asks <c>/v1/departures</c> here.</summary>
+/// <remarks>A departure is a transfer: it is looked at, finished and given up as any other.</remarks>
+static class MoveRoutes
+{
+    /// <summary>The largest there is: what is read goes past every cache.</summary>
+    const int SectorBytes = 4096;
+
+    public static void Map(WebApplication app, INodeService node)
+    {
+        app.MapPost("/v1/departures", Role.Mover, (DepartureRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
+            node, http, () => ApiServer.Noted(node, http, $"volume move '{request.Volume}' to another pool", node.Transfers.BeginDepartureAsync(request)),
+            reply => reply.Transfer is null ? Results.Ok(reply) : Results.Created($"/v1/transfers/{reply.Transfer}", reply)));
+        app.MapGet("/v1/transfers/{transfer}/volumes/{volume}/content", Role.Mover, (string transfer, Guid volume, HttpContext http) =>
+            ApiServer.AtLeaderAsync(
+                node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http), _ => Results.Empty));
+    }
+
+    static Task<long> SendAsync(Departure departure, Guid volume, HttpContext http) => TransferRoutes.SendAsync(
+        departure.Volume(volume).AllocatedBytes, (offset, into) => departure.ReadAsync(volume, offset, into), http, unit: SectorBytes);
+}

@@ -1,0 +1,86 @@
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Sizes;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>Changes that people and their programs ask for, as the pool's history tells them.</summary>
+static class Operators
+{
+    /// <param name="what">Verb and object; null for what no person asked for.</param>
+    public static void Note(IPoolHistory history, HttpRequest http, string? what, string? volume = null)
+    {
+        if (what is not null)
+        {
+            history.Note(PoolEvent.Of(EventKind.Operator, what) with { By = WhoAsks(http.HttpContext), Volume = volume });
+        }
+    }
+
+    /// <returns>His address where that is all that is known.</returns>
+    public static string? WhoAsks(HttpContext context) => Access.CallerOf(context) is { IsAnybody: false } caller
+        ? caller.HasToken ? $"{caller.Who} at {AddressOf(context)}" : caller.Who : AddressOf(context);
+
+    /// <returns>Null on the node's own socket.</returns>
+    public static string? AddressOf(HttpContext context) => Access.CallerOf(context)?.From ?? OwnAddressOf(context);
+
+    static string? OwnAddressOf(HttpContext context) => context.Connection.RemoteIpAddress is { } from ? $"{(from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from)}" : null;
+
+    /// <summary>For the audit, whatever comes of it.</summary>
+    public static void Announce(HttpRequest http, IPoolRequest request)
+    {
+        if (request is ExtendVolumeRequest { HostId: not null })
+        {
+            // A host's own, also of one that has no key.
+            Audit.Leave(http.HttpContext);
+        }
+        Audit.Describe(http.HttpContext, Describe(request), (request as ITaskRequest)?.Request);
+    }
+
+    /// <param name="reply">Knows which volume it was, where a few letters of its uuid were typed; null while the work has only begun.</param>
+    public static void Note(IPoolHistory history, HttpRequest http, IPoolRequest request, object? reply = null)
+    {
+        var (volume, alias) = reply switch
+        {
+            VolumeReply now => (now.Volume, now.Alias),
+            DeleteVolumeReply gone => (gone.Volume, gone.Alias),
+            ExtendVolumeReply grown => (grown.Volume, null),
+            _ => (VolumeOf(request), null),
+        };
+        Note(history, http, Describe(request, alias), volume);
+    }
+
+    /// <param name="alias">Of its volume, if known.</param>
+    static string? Describe(IPoolRequest request, string? alias = null) => request switch
+    {
+        CreateVolumeRequest asked => $"volume create {Name(asked.Alias ?? asked.Volume)}",
+        ExtendVolumeRequest { HostId: null } asked => $"volume extend {Name(asked.Volume)} to {SizeText.Format(asked.SizeBytes)}",
+        DeleteVolumeRequest asked => $"volume delete {Name(alias ?? asked.Volume)}",
+        VolumeChange.Describe asked => $"volume rename {Name(asked.Volume)} to {Name(asked.Alias)}",
+        VolumeChange.Freeze asked => $"snapshot create {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange.Revert asked => $"snapshot revert {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange.Squash asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange asked => $"volume {asked.GetType().Name.ToLowerInvariant()} {Name(alias ?? asked.Volume)}",
+        ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",
+        SpaceRequest => "domain set: rules for space",
+        GuardRequest { On: { } on } => $"domain guard {(on ? "on" : "off")}",
+        AddDeviceRequest asked => $"domain add-device {Name(asked.Path)}",
+        GarbageRequest { Collect: true } => "domain garbage: collect",
+        AddGrantRequest asked => $"access add {Name(asked.Name)} as {asked.Role}",
+        RemoveGrantRequest asked => $"access remove {Name(asked.Name)}",
+        CreateLeaseRequest asked => $"lease create {Name(asked.Name)}",
+        RebuildLeasesRequest => "lease rebuild-index",
+        _ => null,
+    };
+
+    static string? VolumeOf(IPoolRequest request) => request switch
+    {
+        CreateVolumeRequest asked => asked.Volume,
+        ExtendVolumeRequest asked => asked.Volume,
+        DeleteVolumeRequest asked => asked.Volume,
+        VolumeChange asked => asked.Volume,
+        ArrivalRequest asked => asked.Volume,
+        _ => null,
+    };
+
+    static string Name(string given) => $"'{given}'";
+}

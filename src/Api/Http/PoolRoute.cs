@@ -1,0 +1,42 @@
+using System.Globalization;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>The route of one pool request: the server maps it, and the client derives its call from it.</summary>
+/// <param name="Path">Below <c>/v1</c>.</param>
+/// <param name="Bind">Builds the request on the server. A parameter of the request's type is the body. The client fills each other
+/// parameter, in the path or the query, from the request's property of the same name.</param>
+sealed record PoolRoute(HttpMethod Method, string Path, Role Least, Delegate Bind)
+{
+    public Type Request => Bind.Method.ReturnType;
+
+    Func<IPoolRequest, object> Arguments { get; init; } = request => request;
+
+    /// <summary>Fills the parameters from the properties of another object instead of the request's.</summary>
+    public PoolRoute Sending<T>(Func<T, object> arguments) => this with { Arguments = request => arguments((T)request) };
+
+    /// <returns>The body is the request itself, if the route has one.</returns>
+    public (HttpMethod Method, string Path, IPoolRequest? Body) CallOf(IPoolRequest request)
+    {
+        var (path, query, arguments, parameters) = ("v1" + Path, "", Arguments(request), Bind.Method.GetParameters());
+        foreach (var property in arguments.GetType().GetProperties())
+        {
+            var parameter = Array.Find(parameters, one => property.Name.Equals(one.Name, StringComparison.OrdinalIgnoreCase));
+            if (parameter is { Name: var name } && parameter.ParameterType != Request && property.GetValue(arguments) is { } value)
+            {
+                var text = Uri.EscapeDataString(Format(value));
+                query += Path.Contains($"{{{name}}}", StringComparison.Ordinal) ? "" : $"{(query == "" ? '?' : '&')}{name}={text}";
+                path = path.Replace($"{{{name}}}", text, StringComparison.Ordinal);
+            }
+        }
+        return (Method, path + query, parameters.Any(one => one.ParameterType == Request) ? request : null);
+    }
+
+    static string Format(object value) => value switch
+    {
+        bool flag => flag ? "true" : "false",
+        DateTimeOffset time => $"{time.UtcDateTime:O}",
+        _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
+    };
+}

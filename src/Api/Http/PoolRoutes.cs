@@ -1,0 +1,131 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using OvirtSpm.Contracts;
+using static System.Net.Http.HttpMethod;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>How pool requests travel over HTTP: one table for the server, the client and authorization.</summary>
+static class PoolRoutes
+{
+    const int MostReading = 2;
+
+    /// <summary>The largest disk over a slow network. What operators allow another pool ends with it, whatever becomes of them.</summary>
+    public static readonly TimeSpan LongestMove = TimeSpan.FromDays(7);
+
+    static readonly PoolRoute[] routes =
+    [
+        new(Get, "/volumes", Role.Viewer, () => new ListVolumesRequest()),
+        new(Get, "/volumes/{volume}", Role.Viewer, (string volume) => new GetVolumeRequest(volume)),
+        new(Get, "/volumes/{volume}/check", Role.Viewer, (string volume) => new CheckVolumeRequest(volume)),
+        new(Get, "/volumes/{volume}/measure", Role.Viewer, (string volume) => new MeasureVolumeRequest(volume)),
+        new(Get, "/volumes/{volume}/snapshots", Role.Viewer, (string volume) => new ListSnapshotsRequest(volume)),
+        new(Post, "/live-steps", Role.Member, (LiveStep step) => step),
+        new(Post, "/volumes", Role.Operator, (CreateVolumeRequest request) => request),
+        new(Post, "/volumes/{volume}/extend", Role.Operator, (string volume, ExtendVolumeRequest request) =>
+            request with { Volume = volume }),
+        new(Post, "/volumes/{volume}/changes", Role.Operator, (string volume, VolumeChange change) => change with { Volume = volume }),
+        new PoolRoute(Delete, "/volumes/{volume}", Role.Operator, (string volume, string? request, bool? wipe, bool? discard) =>
+            new DeleteVolumeRequest(volume, request, wipe ?? false, discard ?? false))
+            .Sending<DeleteVolumeRequest>(it => new { it.Volume, it.Wipe, Discard = it.Discard ? "true" : null, it.Request }),
+        // The node reads the named source with its own privileges.
+        new(Post, "/templates", Role.Admin, (AddTemplateRequest request) => request),
+        new PoolRoute(Post, "/templates/{template}/fetch", Role.Operator, (string template, string? request) =>
+            new FetchTemplateRequest(template, request))
+            .Sending<FetchTemplateRequest>(it => new { Template = it.Volume, it.Request }),
+        new(Delete, "/templates/{template}", Role.Operator, (string template) => new ForgetTemplateRequest(template)),
+        // The SPM contacts the named pool with the given token; without one it uses its own identity, which requires an admin.
+        new(Post, "/arrivals", Role.Operator, (ArrivalRequest request, HttpContext http) =>
+            Access.Require(http, request.Token is null ? Role.Admin : Role.Operator, Checked(request))),
+        new(Get, "/access", Role.Admin, () => new ListGrantsRequest()),
+        // Operators may let other pools fetch volumes, and revoke that; any other grant requires an admin.
+        new(Post, "/access", Role.Operator, (AddGrantRequest request, HttpContext http) => Access.Require(
+            http, request.Ends <= DateTimeOffset.UtcNow + LongestMove ? LeastFor(request.Role) : Role.Admin,
+            request with { By = Access.CallerOf(http)?.Who })),
+        new(Delete, "/access/{name}", Role.Operator, (string name, string? role, HttpContext http) =>
+            Access.Require(http, LeastFor(role), new RemoveGrantRequest(name, role))),
+        new(Get, "/authority", Role.None, () => new AuthorityRequest()),
+        new(Post, "/space", Role.Admin, (SpaceRequest request) => request),
+        new(Get, "/guard", Role.Viewer, () => new GuardRequest(null)),
+        new(Post, "/guard", Role.Admin, (GuardRequest request) => request),
+        new(Post, "/devices", Role.Admin, (AddDeviceRequest request) => request),
+        // This, the journal and the domain check read much of the LUN, which competes with lease I/O.
+        new(Get, "/garbage", Role.Operator, () => new GarbageRequest(Collect: false)),
+        new(Post, "/garbage/collect", Role.Admin, () => new GarbageRequest(Collect: true)),
+        new(Get, "/journal", Role.Operator, () => new JournalRequest()),
+        new(Get, "/events", Role.Viewer, (long? after, DateTimeOffset? since, string? kind, int? limit) =>
+            new EventsRequest(after, since, kind, limit)),
+        new(Get, "/domain", Role.Viewer, () => new GetDomainRequest()),
+        new(Get, "/domain/check", Role.Operator, () => new CheckDomainRequest()),
+        new(Get, "/leases", Role.Viewer, () => new ListLeasesRequest()),
+        new(Post, "/leases", Role.Operator, (CreateLeaseRequest request) => request),
+        new(Get, "/leases/held", Role.Viewer, () => new ShowLeasesRequest()),
+        new(Post, "/leases/index", Role.Admin, () => new RebuildLeasesRequest()),
+    ];
+
+    public static void Map(WebApplication app, INodeService node)
+    {
+        // Megabytes each, beside the leases. The others wait: other requests are not limited, since one may last as long as its copy of a disk.
+        var reading = new SemaphoreSlim(MostReading);
+        var pool = app.MapGroup("/v1").AddEndpointFilter(async (context, next) => await AnswerAsync(node, context.HttpContext.Request, (IPoolRequest)(await next(context))!, reading));
+        foreach (var route in routes)
+        {
+            pool.MapMethods(route.Path, [route.Method.Method], route.Least, route.Bind);
+        }
+    }
+
+    /// <remarks>A request with two routes uses the GET route when it only reads.</remarks>
+    public static (HttpMethod Method, string Path, IPoolRequest? Body) CallOf(IPoolRequest request) =>
+        routes.Where(route => route.Request.IsInstanceOfType(request)).MaxBy(route => (route.Method == Get) == request.OnlyReads)
+            ?.CallOf(request) ?? throw new InvalidOperationException($"{request.GetType().Name} has no route");
+
+    public static string Volume(string reference) => "v1/volumes/" + Uri.EscapeDataString(reference);
+
+    /// <summary>Without a token the SPM would ask as itself, and may be root there.</summary>
+    static ArrivalRequest Checked(ArrivalRequest request) => request.Token is null || AccessToken.Parse(request.Token) is not null
+        ? request : throw Refusal.Invalid(
+            "'token' is not a token of the source pool. Omit it, or pass one as printed by 'spm access add'.");
+
+    /// <summary>What somebody has to be who gives a role or takes it back.</summary>
+    static Role LeastFor(string? given) => "mover".Equals(given, StringComparison.OrdinalIgnoreCase) ? Role.Operator : Role.Admin;
+
+    static async Task<IResult> AnswerAsync(INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading)
+    {
+        if (request.OnlyReads)
+        {
+            return Results.Ok(await (request is JournalRequest or GarbageRequest or CheckDomainRequest ? ReadAsync(node, http, request, reading) : request.AskAsync(node)));
+        }
+        Operators.Announce(http, request);
+        if (request is ITaskRequest work && TaskRoutes.IsAsync(http))
+        {
+            return await TaskRoutes.BeginAsync(node, http, () =>
+            {
+                var begun = node.Tasks.Begin(work);
+                Operators.Note(node.History, http, request);
+                return begun;
+            });
+        }
+        // A person who asks for space is answered where the volume is active: its guest gets it at once.
+        var activeHere = request is ExtendVolumeRequest { HostId: null } extend ? extend.Volume : null;
+        return await ApiServer.AtLeaderAsync(node, http, async () =>
+        {
+            var reply = await request.AskAsync(node);
+            Operators.Note(node.History, http, request, reply);
+            return reply;
+        }, volumeActiveHere: activeHere);
+    }
+
+    static async Task<object> ReadAsync(INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading)
+    {
+        await reading.WaitAsync(http.HttpContext.RequestAborted);
+        try
+        {
+            return await request.AskAsync(node);
+        }
+        finally
+        {
+            reading.Release();
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary><c>/v1/tasks</c>, and what begins one: long work whose caller says <c>Prefer: respond-async</c> (RFC 7240).</summary>
+static class TaskRoutes
+{
+    public static void Map(WebApplication app, INodeService node)
+    {
+        app.MapGet("/v1/tasks", Role.Viewer, (HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.List())));
+        app.MapGet("/v1/tasks/{task}", Role.Viewer, (string task, double? wait, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => node.Tasks.GetAsync(task, Wait(wait))));
+        app.MapDelete("/v1/tasks/{task}", Role.Mover, (string task, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.Cancel(task))));
+    }
+
+    public static bool IsAsync(HttpRequest http) => http.Headers["Prefer"].Any(value => value?.Contains("respond-async", StringComparison.OrdinalIgnoreCase) == true);
+
+    /// <summary>The answer is where to look, before anything is done.</summary>
+    public static Task<IResult> BeginAsync(INodeService node, HttpRequest http, Func<TaskReply> begin) => ApiServer.AtLeaderAsync(
+        node, http, () => Task.FromResult(begin()), task => Results.Accepted($"/v1/tasks/{task.Task}", task));
+
+    public static TimeSpan Wait(double? seconds) => seconds is null or (>= 0 and <= 3600)
+        ? TimeSpan.FromSeconds(seconds ?? 0)
+        : throw Refusal.Invalid(
+            $"a wait of {seconds} seconds is out of range: specify 0 to 3600. The response is sent after at most 30 s, so poll again.");
+}

@@ -1,0 +1,101 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>TLS and plain HTTP on one port: the first byte tells them apart, so hosts need no second one in their firewalls.</summary>
+static class TlsListener
+{
+    /// <summary>Hosts of the pool ask for this name, and only they are asked for a certificate: no browser bothers people with that.</summary>
+    public const string ServerName = "member.spm.invalid";
+
+    /// <summary>Commands with a token ask for this one: they know the pool's authority, and no names.</summary>
+    public const string PoolName = "pool.spm.invalid";
+
+    /// <summary>A TLS connection begins with a record of this type.</summary>
+    const byte Handshake = 0x16;
+
+    static readonly TimeSpan FirstByteLimit = TimeSpan.FromSeconds(30);
+
+    /// <param name="auth">Has the certificate for clients that request any other name.</param>
+    public static void Open(ListenOptions door, IMembers members, IRemoteAuth? auth)
+    {
+        SslStreamCertificateContext? shown = null;
+        door.Protocols = HttpProtocols.Http1;
+        ConnectionDelegate plain = _ => Task.CompletedTask;
+        door.Use(next => async connection =>
+        {
+            if (await IsTlsAsync(connection) is { } isTls)
+            {
+                await (isTls ? next : plain)(connection);
+            }
+        });
+        door.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            OnConnection = asked => ValueTask.FromResult(new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = asked.ClientHelloInfo.ServerName switch
+                {
+                    ServerName => null,
+                    PoolName => auth?.Signed,
+                    _ => auth?.Shown,
+                } ?? Own(),
+                ClientCertificateRequired = asked.ClientHelloInfo.ServerName == ServerName,
+                CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+                // Only the key counts: neither a clock nor an authority can keep the hosts of a pool apart.
+                // It is checked below, where the lookup can wait for the storage.
+                RemoteCertificateValidationCallback = (_, _, _, _) => true,
+            }),
+        });
+        door.Use(next => async connection =>
+        {
+            var tls = connection.Features.GetRequiredFeature<ISslStreamFeature>().SslStream;
+            if (tls.TargetHostName != ServerName
+                || tls.RemoteCertificate is X509Certificate2 key && await members.FindAsync(key) is not null)
+            {
+                await next(connection);
+            }
+            else
+            {
+                members.Refuse($"{(connection.RemoteEndPoint as IPEndPoint)?.Address}", answers: false);
+            }
+        });
+
+        SslStreamCertificateContext Own()
+        {
+            var (key, last) = (members.Certificate, shown);
+            return last?.TargetCertificate == key ? last : shown = SslStreamCertificateContext.Create(key, null, offline: true);
+        }
+
+        // What comes behind TLS, for those who speak none.
+        door.Use(next => plain = next);
+    }
+
+    /// <returns>Null when nothing came: browsers open connections that they may never use, and a node that ends waits for none.</returns>
+    static async Task<bool?> IsTlsAsync(ConnectionContext connection)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(
+            connection.ConnectionClosed, connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
+        patience.CancelAfter(FirstByteLimit);
+        System.IO.Pipelines.ReadResult read;
+        try
+        {
+            read = await connection.Transport.Input.ReadAsync(patience.Token);
+        }
+        catch (Exception silent) when (silent is OperationCanceledException or IOException)
+        {
+            return null;
+        }
+        var isTls = !read.Buffer.IsEmpty && read.Buffer.FirstSpan[0] == Handshake;
+        connection.Transport.Input.AdvanceTo(read.Buffer.Start);
+        return isTls;
+    }
+}

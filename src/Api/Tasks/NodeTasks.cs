@@ -1,0 +1,89 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Api.Tasks;
+
+/// <summary>The long work of a node while it is SPM.</summary>
+/// <param name="leading">The pool of the term that lasts; refuses when there is none.</param>
+/// <param name="ids">For work whose caller numbers nothing.</param>
+/// <param name="onEnded">Told of each that has ended.</param>
+sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider clock, Action<TaskReply>? onEnded = null) : ITaskService
+{
+    static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+
+    readonly TaskBoard board = new() { OnEnded = onEnded };
+
+    public TaskReply Begin(ITaskRequest request)
+    {
+        if (request is ArrivalRequest arrival && (string.IsNullOrWhiteSpace(arrival.Volume) || string.IsNullOrWhiteSpace(arrival.From)))
+        {
+            throw Refusal.Invalid(
+                "the request is incomplete: 'volume' is the volume to move, 'from' is the address of a node of the source pool.");
+        }
+        var (id, pool) = (Id(request.Request), leading());
+        return board.Begin(id, request.Kind, request.Volume, request.WhyNotCancelled, (progress, stop) =>
+            request is ArrivalRequest asked ? ReceiveAsync(pool, asked, id, progress, stop) : request.WithId(id).AskAsync(pool, progress, stop));
+    }
+
+    async Task<object> ReceiveAsync(IWorkingPool pool, ArrivalRequest asked, string id, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var source = await RemoteMoveSource.OpenAsync(asked.From, ids, clock, token: asked.Token);
+        return await pool.ReceiveVolumeAsync(source, asked.Volume, id, progress, stop);
+    }
+
+    public TaskReply Begin(string id, string kind, string volume, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act) =>
+        board.Begin(id, kind, volume, null, act);
+
+    public TaskReply? Find(string id) => board.Find(id);
+
+    public Task EndOf(string id) => board.EndOf(id);
+
+    /// <exception cref="Refusal">Why there is no result.</exception>
+    public async Task<TReply> EndOfAsync<TReply>(TaskReply begun)
+    {
+        await board.EndOf(begun.Task);
+        var ended = board.Find(begun.Task) ?? begun;
+        return ((object?)ended.Result ?? ended.Deleted) is TReply reply ? reply : throw Why(ended);
+    }
+
+    static Refusal Why(TaskReply ended) => ended switch
+    {
+        { Error: { } why, Code: { } code } => new Refusal(Enum.Parse<RefusalCode>(code), why),
+        { State: "cancelled" } => Refusal.Conflict($"task {ended.Task} was cancelled while running and was rolled back."),
+        _ => Refusal.Unavailable($"the result of task {ended.Task} is no longer kept; try again with the same id."),
+    };
+
+    public IReadOnlyList<TaskReply> List() => board.List();
+
+    public async Task<TaskReply> GetAsync(string task, TimeSpan wait)
+    {
+        if (wait > TimeSpan.Zero)
+        {
+            await Task.WhenAny(board.EndOf(task), Task.Delay(wait < LongestWait ? wait : LongestWait, clock));
+        }
+        return board.Find(task) ?? Remembered(task);
+    }
+
+    public TaskReply Cancel(string task) => board.Cancel(task) ?? Remembered(task);
+
+    /// <summary>R24: what the journal says of one that a former SPM began.</summary>
+    TaskReply Remembered(string task)
+    {
+        if (!RequestId.TryParse(task, out var id))
+        {
+            throw Refusal.Invalid($"'{task}' is not a task id: HOST.LIFE.NUMBER is expected, as printed by 'spm task list'.");
+        }
+        return leading().Recall(id) ?? throw Refusal.NotFound(
+            $"task {task} was not found. A task leaves no trace if its SPM stopped before making any change; "
+            + "repeat the request with the same id.");
+    }
+
+    /// <summary>The id under which a request's task runs: its own, or a new one.</summary>
+    public string Id(string? request) => request is null ? ids.Next()
+        : RequestId.TryParse(request, out _) ? request
+        : throw Refusal.Invalid("the request id is invalid: HOST.LIFE.NUMBER is expected, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. "
+            + "Omit it, or fix the caller.");
+}

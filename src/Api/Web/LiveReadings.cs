@@ -1,0 +1,220 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Web;
+
+/// <summary>Reads the pool for the page: once for all who look, and not at all when nobody does.</summary>
+sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
+{
+    /// <summary>Of this node, from its memory: guests that grow are seen to grow.</summary>
+    static readonly TimeSpan OwnPace = TimeSpan.FromSeconds(1);
+
+    /// <summary>The SPM has the pool's space and tasks.</summary>
+    static readonly TimeSpan LeaderPace = TimeSpan.FromSeconds(2);
+
+    static readonly TimeSpan OthersPace = TimeSpan.FromSeconds(5);
+
+    /// <summary>Host records and the end of the history: a few small reads.</summary>
+    static readonly TimeSpan RecordsPace = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// With thousands of volumes a reading takes megabytes from the LUN on which leases are renewed every 2 T + 0.5 s, and a renewal that waits behind it counts
+    /// as slow storage. So it is one fiftieth of the time at most, however slow the LUN is. What grows meanwhile is known from the hosts.
+    /// </summary>
+    static readonly TimeSpan VolumesPace = TimeSpan.FromSeconds(5);
+
+    const int VolumesShare = 50;
+
+    /// <summary>One reading that hung for a minute says little about the next.</summary>
+    static readonly TimeSpan LongestVolumesPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>A host that does not answer by then is shown as silent, and so is the LUN.</summary>
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    const int AskedAtOnce = 8;
+
+    readonly Lock gate = new(), drawing = new();
+    readonly ConcurrentDictionary<int, HostAnswer> answers = [];
+    readonly ConcurrentDictionary<string, string> troubles = [];
+    IReadOnlyList<HostReply>? hosts;
+    TaskCompletionSource drawn = new();
+    CancellationTokenSource? reading;
+    long volumesNext;
+    int lookers, self;
+
+    public LiveRows Rows { get; } = new();
+
+    /// <summary>Until it is disposed of, the rows are kept up to date.</summary>
+    public IDisposable Look()
+    {
+        lock (gate)
+        {
+            if (lookers++ == 0)
+            {
+                var stop = (reading = new CancellationTokenSource()).Token;
+                (hosts, drawn) = (null, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+                _ = Task.Run(() => ReadAsync(stop), CancellationToken.None);
+            }
+        }
+        return new Looker(this);
+    }
+
+    void Leave()
+    {
+        lock (gate)
+        {
+            if (--lookers == 0)
+            {
+                reading!.Cancel();
+                _ = ForgetAsync(reading);
+            }
+        }
+    }
+
+    async Task ForgetAsync(CancellationTokenSource ended)
+    {
+        // As long as the volumes are not due again: whoever loads the page anew does not make the node read them anew.
+        await Task.Delay(VolumesPause(), clock);
+        lock (gate)
+        {
+            if (reading == ended)
+            {
+                Rows.Clear();
+                answers.Clear();
+            }
+        }
+    }
+
+    Task ReadAsync(CancellationToken stop) => Task.WhenAll(
+        RepeatAsync("the hosts", () => RecordsPace, async () => hosts = await OfLunAsync("the hosts", pool.HostsAsync()), stop),
+        RepeatAsync("this node", () => OwnPace, AwaitHostsAsync, stop),
+        RepeatAsync("the SPM", () => LeaderPace, () => AskAsync(host => host.Role == "spm", stop), stop),
+        RepeatAsync("other hosts", () => OthersPace, () => AskAsync(host => host.Role != "spm", stop), stop),
+        RepeatAsync("the events", () => RecordsPace, async () => Rows.Put("events", await OfLunAsync("the events", pool.EventsAsync())), stop),
+        RepeatVolumesAsync(stop));
+
+    async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            await TryAsync(what, read);
+            await WaitAsync(pace(), stop);
+        }
+    }
+
+    async Task RepeatVolumesAsync(CancellationToken stop)
+    {
+        // Somebody may have come back before they are due.
+        await WaitAsync(VolumesPause(), stop);
+        await RepeatAsync("the volumes", VolumesPause, ReadVolumesAsync, stop);
+    }
+
+    async Task WaitAsync(TimeSpan time, CancellationToken stop) => await Task.Delay(time, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    async Task TryAsync(string what, Func<Task> read)
+    {
+        try
+        {
+            await read();
+            troubles.TryRemove(what, out _);
+            Draw();
+        }
+        // Whatever it is: whoever looks has to see that what is shown is old.
+        catch (Exception failed)
+        {
+            troubles[what] = failed.Message;
+        }
+    }
+
+    /// <summary>A read of a LUN that has lost its paths fails after minutes, or never: the page says so before.</summary>
+    async Task<T> OfLunAsync<T>(string what, Task<T> read)
+    {
+        try
+        {
+            return await read.WaitAsync(Patience, clock);
+        }
+        catch (TimeoutException)
+        {
+            troubles[what] = $"the LUN has not responded for {Patience.TotalSeconds:0} s";
+            return await read;
+        }
+    }
+
+    /// <summary>The page begins with all hosts, or with this one when the LUN does not answer.</summary>
+    async Task AwaitHostsAsync()
+    {
+        if (hosts is null)
+        {
+            await drawn.Task.WaitAsync(Patience, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            hosts ??= [];
+        }
+    }
+
+    void Draw()
+    {
+        lock (drawing)
+        {
+            if (hosts is null)
+            {
+                return;
+            }
+            var own = pool.Own();
+            self = own.Status.HostId;
+            answers[self] = new HostAnswer(own, null);
+            PoolPicture.Draw(Rows, own.Status, hosts, answers, troubles);
+        }
+        drawn.TrySetResult();
+    }
+
+    async Task AskAsync(Func<HostReply, bool> isMeant, CancellationToken stop)
+    {
+        await drawn.Task;
+        var asked = (hosts ?? []).Where(host => host.HostId != self && isMeant(host)).ToList();
+        await Parallel.ForEachAsync(asked, new ParallelOptions { MaxDegreeOfParallelism = AskedAtOnce, CancellationToken = CancellationToken.None }, async (host, _) =>
+        {
+            if (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            if (host.State is not ("live" or "unknown") || host.Kind != "node" || host.Url is not { Length: > 0 })
+            {
+                answers.TryRemove(host.HostId, out var _);
+                return;
+            }
+            try
+            {
+                if (await pool.AskAsync(host).WaitAsync(Patience, clock, CancellationToken.None) is { } look)
+                {
+                    answers[host.HostId] = new HostAnswer(look, null);
+                }
+            }
+            catch (Exception silent) when (silent is Refusal or TimeoutException)
+            {
+                answers[host.HostId] = new HostAnswer(null, silent is Refusal ? silent.Message : $"no answer within {Patience.TotalSeconds:0} s");
+            }
+        });
+    }
+
+    async Task ReadVolumesAsync()
+    {
+        var began = clock.GetTimestamp();
+        try
+        {
+            Rows.Put("volumes", (await OfLunAsync("the volumes", pool.VolumesAsync())).Select(volume => (volume.Volume, (object)VolumeRow.Of(volume))));
+        }
+        finally
+        {
+            var pause = Math.Clamp(clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesPace.TotalSeconds, LongestVolumesPause.TotalSeconds);
+            volumesNext = clock.GetTimestamp() + (long)(pause * clock.TimestampFrequency);
+        }
+    }
+
+    TimeSpan VolumesPause() => clock.GetElapsedTime(clock.GetTimestamp(), volumesNext) is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero;
+
+    sealed class Looker(LiveReadings readings) : IDisposable
+    {
+        LiveReadings? looked = readings;
+
+        public void Dispose() => Interlocked.Exchange(ref looked, null)?.Leave();
+    }
+}

@@ -1,0 +1,73 @@
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Web;
+
+/// <summary>Joins what the hosts say to rows of the page.</summary>
+static class PoolPicture
+{
+    /// <param name="own">Of the node that serves the page.</param>
+    /// <param name="troubles">What could not be read, and why.</param>
+    public static void Draw(LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers, IReadOnlyDictionary<string, string> troubles)
+    {
+        var looks = answers.Where(answer => answer.Value.Look is not null).Select(answer => answer.Value.Look!).OrderBy(look => look.Status.HostId).ToList();
+        var leader = looks.Find(look => look.Status.Role == HostLook.Leading);
+        rows.Put("node", new NodeRow(
+            own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own), own.FailoverBoundSeconds));
+        rows.Put("warnings", WarningsOf(looks, troubles));
+        rows.Put("hosts", hosts.Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
+        rows.Put("guests", looks.SelectMany(look => look.Guests.Select(guest => ($"{look.Status.HostId}/{guest.Name}", (object)new GuestRow(
+            guest.Name, look.Status.Name, guest.State, guest.Why, guest.StorageError, [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
+        rows.Put("disks", Disks(looks));
+        if (leader is not null)
+        {
+            rows.Put("space", leader.Status.Space is { } space ? [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })] : []);
+            rows.Put("tasks", (leader.Tasks ?? []).Select(task => (task.Task, (object)new TaskRow(
+                task.Kind, task.Volume, task.State, Math.Round(task.Progress, 3), task.CanCancel, task.Error))));
+        }
+    }
+
+    /// <summary>Each once, with the hosts that say it.</summary>
+    static List<WarningRow> WarningsOf(List<HostLook> looks, IReadOnlyDictionary<string, string> troubles) =>
+    [
+        .. looks.SelectMany(look => (look.Status.Ranked ?? [.. look.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))]).Select(warning => (warning, look.Status.Name)))
+            .GroupBy(said => said.warning, said => said.Name).Select(said => new WarningRow(said.Key.Text, said.Key.Level, [.. said.Distinct()])),
+        .. troubles.OrderBy(trouble => trouble.Key).Select(trouble => new WarningRow(
+            $"the web UI cannot show the current state of {trouble.Key}: {trouble.Value}", WarningReply.Care, [])),
+    ];
+
+    /// <summary>What grows, as the host knows that serves it: the list of volumes is read from the LUN, and more rarely.</summary>
+    static IEnumerable<(string, object)> Disks(List<HostLook> looks)
+    {
+        var disks = new Dictionary<string, DiskRow>();
+        foreach (var look in looks)
+        {
+            foreach (var active in look.Status.Active.Where(active => !active.ReadOnly))
+            {
+                disks[active.Volume] = new DiskRow(active.AllocatedBytes, null, active.HeldWrites > 0 ? active.HeldWrites : null);
+            }
+            foreach (var disk in look.Guests.SelectMany(guest => guest.Disks).Where(disk => disk.HighestWrittenBytes is not null))
+            {
+                disks[disk.Volume] = new DiskRow(Math.Max(disk.AllocatedBytes, disks.GetValueOrDefault(disk.Volume)?.Allocated ?? 0), disk.HighestWrittenBytes, disks.GetValueOrDefault(disk.Volume)?.Held);
+            }
+        }
+        return disks.Select(disk => (disk.Key, (object)disk.Value));
+    }
+
+    /// <summary>To two digits: a rate that is measured anew every second is no news each time.</summary>
+    static double? Rounded(double? value) => value is { } exact && exact > 0 && Math.Pow(10, Math.Floor(Math.Log10(exact)) - 1) is var unit ? Math.Round(exact / unit) * unit : value;
+}
+
+/// <param name="Silent">Seconds since the SPM's lease was seen to be renewed; null while that is as it should be.</param>
+/// <param name="Bound">Seconds from a crash of the SPM to the next one, at most.</param>
+sealed record NodeRow(string Domain, string Name, string Role, int? LeaderId, string? LeaderName, double? Silent, double Bound);
+
+sealed record WarningRow(string Text, string Level, IReadOnlyList<string> Hosts);
+
+sealed record GuestRow(string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks);
+
+sealed record GuestDiskRow(string Volume, string State, string? Why);
+
+/// <param name="Held">Writes that wait for space.</param>
+sealed record DiskRow(long Allocated, long? Written, long? Held);
+
+sealed record TaskRow(string Kind, string Volume, string State, double Progress, bool CanCancel, string? Error);

@@ -1,0 +1,27 @@
+using System.Globalization;
+
+namespace OvirtSpm.Contracts;
+
+/// <summary>Text of guests, other hosts and tools as it may be printed: no character moves the cursor, changes colours or turns the direction of a line.</summary>
+static class PlainText
+{
+    /// <summary>Everything on one line.</summary>
+    public static string Line(string text) => Replace(text, keepLines: false);
+
+    /// <summary>Further lines are indented, so that none of them looks like a message of its own.</summary>
+    public static string Indented(string text) => Replace(text, keepLines: true).Replace("\n", "\n  ", StringComparison.Ordinal);
+
+    public static char Of(char one) => IsHarmless(one) ? one : '?';
+
+    static string Replace(string text, bool keepLines) =>
+        text.All(one => IsHarmless(one) && one != '\n') ? text : string.Concat(text.Select(one => one == '\n' && !keepLines ? '?' : Of(one)));
+
+    static bool IsHarmless(char one) => char.GetUnicodeCategory(one) switch
+    {
+        UnicodeCategory.Control => one is '\n' or '\t',
+        UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator => false,
+        // Marks that turn the direction of what follows; joiners, which are part of words and emoji, stay.
+        UnicodeCategory.Format => one is not ((>= '\u202A' and <= '\u202E') or (>= '\u2066' and <= '\u2069') or '\u200E' or '\u200F' or '\u061C'),
+        _ => true,
+    };
+}

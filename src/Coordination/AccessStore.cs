@@ -1,0 +1,77 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases;
+
+namespace OvirtSpm.Coordination;
+
+/// <summary>Who may ask a pool from other machines, as it stands on the LUN: every host reads it, the SPM writes it.</summary>
+/// <remarks>
+/// Both copies are written, the older one first. So a write of a former SPM that lands late spoils one of them at most; and its sequence number,
+/// which begins with the epoch, is lower than any of the SPM that followed.
+/// </remarks>
+sealed class AccessStore(IControlArea ground)
+{
+    const int EpochShift = 24;
+
+    ILeaseArea? area;
+
+    /// <summary>Read whenever somebody shows a token: never in the way of a renewal.</summary>
+    ILeaseArea Area => area ??= ground.Aside(new Region(SpmLayout.Grants.OffsetBytes, SpmLayout.Grants.SizeBytes + SpmLayout.Authority.SizeBytes));
+
+    static long AuthorityOffset => SpmLayout.Authority.OffsetBytes - SpmLayout.Grants.OffsetBytes;
+
+    /// <returns>Null for a number that was never given.</returns>
+    public async Task<GrantRecord?> ReadGrantAsync(int number)
+    {
+        var sector = ground.Layout.SectorSize;
+        return (await ReadAsync((number - 1) * sector, SpmLayout.Grants.SizeBytes / 2, 1, GrantsFrom(number)))[0].Copies.Newest;
+    }
+
+    /// <returns>Of number g at index g − 1. What is there and cannot be believed is none that may be given anew.</returns>
+    public Task<(RecordCopies<GrantRecord> Copies, bool IsUnreadable)[]> ReadGrantsAsync() =>
+        ReadAsync(0, SpmLayout.Grants.SizeBytes / 2, GrantRecord.Most, GrantsFrom(1));
+
+    public async Task<RecordCopies<AuthorityRecord>> ReadAuthorityAsync() => (await ReadAsync(
+        AuthorityOffset, SpmLayout.Authority.SizeBytes / 2, 1, (ReadOnlySpan<byte> sector, int _, out AuthorityRecord? record) => AuthorityRecord.TryParse(sector, ground.Superblock.Pool, out record)))[0].Copies;
+
+    /// <param name="before">What is there.</param>
+    /// <param name="record">By its sequence number.</param>
+    /// <exception cref="Refusal">The term is over. Sent again, the request is harmless.</exception>
+    public Task WriteAsync(PoolFence fence, int number, RecordCopies<GrantRecord> before, Func<ulong, GrantRecord> record) => WriteAsync(
+        fence, before, SpmLayout.Grants.OffsetBytes + (number - 1) * ground.Layout.SectorSize, SpmLayout.Grants.SizeBytes / 2, sector => record(Next(fence, before)).Format(sector));
+
+    /// <inheritdoc cref="WriteAsync(PoolFence, int, RecordCopies{GrantRecord}, Func{ulong, GrantRecord})"/>
+    public Task WriteAsync(PoolFence fence, RecordCopies<AuthorityRecord> before, byte[] certificate) => WriteAsync(
+        fence, before, SpmLayout.Authority.OffsetBytes, SpmLayout.Authority.SizeBytes / 2, sector => new AuthorityRecord(ground.Superblock.Pool, Next(fence, before), certificate).Format(sector));
+
+    static ulong Next<T>(PoolFence fence, RecordCopies<T> before) where T : class, ICopiedSector => Math.Max(before.NextSequence, fence.Epoch << EpochShift);
+
+    async Task WriteAsync<T>(PoolFence fence, RecordCopies<T> before, long offsetBytes, long apartBytes, Action<byte[]> format) where T : class, ICopiedSector
+    {
+        var sector = new byte[ground.Layout.SectorSize];
+        format(sector);
+        var fenced = new FencedArea(ground.Spm, fence);
+        await fenced.WriteAsync(offsetBytes + before.NextCopy * apartBytes, sector);
+        await fenced.WriteAsync(offsetBytes + (1 - before.NextCopy) * apartBytes, sector);
+    }
+
+    delegate RecordError ParseSector<T>(ReadOnlySpan<byte> sector, int at, out T? record);
+
+    ParseSector<GrantRecord> GrantsFrom(int first) =>
+        (ReadOnlySpan<byte> sector, int at, out GrantRecord? record) => GrantRecord.TryParse(sector, ground.Superblock.Pool, first + at, out record);
+
+    async Task<(RecordCopies<T> Copies, bool IsUnreadable)[]> ReadAsync<T>(long offsetBytes, long apartBytes, int count, ParseSector<T> parse) where T : class, ICopiedSector
+    {
+        var size = ground.Layout.SectorSize;
+        var (first, second) = (new byte[count * size], new byte[count * size]);
+        await Area.ReadAsync(offsetBytes, first);
+        await Area.ReadAsync(offsetBytes + apartBytes, second);
+        return [.. Enumerable.Range(0, count).Select(at =>
+        {
+            var errors = (parse(first.AsSpan(at * size, size), at, out var one), parse(second.AsSpan(at * size, size), at, out var other));
+            return (new RecordCopies<T>(one, other), one is null && other is null && errors != (RecordError.Empty, RecordError.Empty));
+        })];
+    }
+}

@@ -1,0 +1,111 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+
+namespace OvirtSpm.Coordination.Grants;
+
+/// <summary>Gives and takes back what people on other machines may do: the SPM's work, one change at a time.</summary>
+sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wallClock)
+{
+    readonly AccessStore store = new(ground);
+    readonly SemaphoreSlim one = new(1);
+
+    public Task<GrantReply> AddAsync(AddGrantRequest asked) => AloneAsync(async () =>
+    {
+        if (asked is not { Name: not null, SecretHash: not null })
+        {
+            throw Refusal.Invalid("the request must include 'name' and 'secretHash'.");
+        }
+        asked = asked with { Name = asked.Name.Trim(), SecretHash = asked.SecretHash.ToUpperInvariant() };
+        var (now, role, grants) = (wallClock.GetUtcNow(), GrantList.RoleOf(asked.Role), await store.ReadGrantsAsync());
+        if (asked.Ends <= now)
+        {
+            throw Refusal.Invalid($"access for '{asked.Name}' would expire at {asked.Ends:u}, which is in the past.");
+        }
+        if (await PinAsync() is not { } pin)
+        {
+            throw Refusal.Unavailable(
+                "the pool has no certificate authority yet. The SPM node creates one within seconds; with --lun, start a node first.");
+        }
+        foreach (var (copies, _) in grants)
+        {
+            if (copies.Newest is { } there && !there.IsOver(now) && there.Name == asked.Name)
+            {
+                return there.Secret == asked.SecretHash && there.Role == role ? GrantList.Describe(there, pin)
+                    : throw Refusal.Conflict(
+                        $"'{asked.Name}' already has access, as {GrantList.WordOf(there.Role)}. " +
+                        "Revoke it first with 'spm access remove', or choose another name.");
+            }
+        }
+        var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant)).Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsOver(now) != false)
+            // A number that was given before is the last choice: its old token reads better in a log when it stays unknown.
+            .OrderBy(one => one.grant.Copies.Newest?.Sequence ?? 0).Select(one => (one.Number, one.grant.Copies)).FirstOrDefault();
+        if (free == 0)
+        {
+            throw Refusal.NoSpace(
+                $"the pool has reached its limit of {GrantRecord.Most} grants. Revoke some; 'spm access list' shows them.");
+        }
+        var made = new GrantRecord(ground.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
+        if (made.Problem() is { } problem)
+        {
+            throw Refusal.Invalid($"access for '{asked.Name}' cannot be stored: {problem}.");
+        }
+        await store.WriteAsync(fence, free, before, sequence => made with { Sequence = sequence });
+        return GrantList.Describe(made, pin);
+    });
+
+    public Task<GrantReply> RemoveAsync(RemoveGrantRequest asked) => AloneAsync(async () =>
+    {
+        var (now, name) = (wallClock.GetUtcNow(), asked.Name.Trim());
+        foreach (var (copies, _) in await store.ReadGrantsAsync())
+        {
+            if (copies.Newest is { } there && !there.IsOver(now) && there.Name == name && (asked.Role is null || GrantList.RoleOf(asked.Role) == there.Role))
+            {
+                await store.WriteAsync(fence, there.Number, copies, sequence => there with { Sequence = sequence, Role = null });
+                return GrantList.Describe(there, null);
+            }
+        }
+        throw Refusal.NotFound(
+            $"no user named '{asked.Name}' has access{(asked.Role is null ? "" : $" as {asked.Role}")}. 'spm access list' shows who does.");
+    });
+
+    /// <param name="replaces">The pin of the one that it takes the place of; null where there is none.</param>
+    public Task SetAuthorityAsync(byte[] certificate, string? replaces) => AloneAsync(async () =>
+    {
+        var before = await store.ReadAuthorityAsync();
+        if (GrantList.PinOf(before.Newest) != replaces)
+        {
+            throw Refusal.Conflict("another certificate authority was set in the meantime. Check it with 'spm access ca'.");
+        }
+        await store.WriteAsync(fence, before, certificate);
+        return true;
+    });
+
+    async Task<string?> PinAsync() => GrantList.PinOf((await store.ReadAuthorityAsync()).Newest);
+
+    async Task<T> AloneAsync<T>(Func<Task<T>> change)
+    {
+        await one.WaitAsync();
+        try
+        {
+            var result = await change();
+            // R1: after the deadline another SPM may have read what was there before.
+            return fence.MayWrite() ? result : throw Refusal.Unknown(
+                "this host stopped being SPM while it was updating the access list. It is safe to retry.");
+        }
+        finally
+        {
+            one.Release();
+        }
+    }
+
+    /// <summary>Host ids and addresses make it long; who it is stands at its beginning.</summary>
+    static string Short(string by)
+    {
+        while (System.Text.Encoding.UTF8.GetByteCount(by) > GrantRecord.MostTextBytes)
+        {
+            by = by[..^1];
+        }
+        return by;
+    }
+}

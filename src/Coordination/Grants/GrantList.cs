@@ -1,0 +1,38 @@
+using System.Security.Cryptography.X509Certificates;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.SpmVolume;
+
+namespace OvirtSpm.Coordination.Grants;
+
+/// <summary>Who may ask a pool from other machines, for people.</summary>
+static class GrantList
+{
+    /// <returns>Also of those that have ended by themselves.</returns>
+    public static async Task<AccessReply> ReadAsync(IControlArea ground)
+    {
+        var store = new AccessStore(ground);
+        var pin = PinOf((await store.ReadAuthorityAsync()).Newest);
+        return new AccessReply(pin, [.. (await store.ReadGrantsAsync()).Select(grant => grant.Copies.Newest).OfType<GrantRecord>().Where(grant => grant.Role is not null).Select(grant => Describe(grant, pin))]);
+    }
+
+    public static async Task<AuthorityReply> ReadAuthorityAsync(IControlArea ground) =>
+        (await new AccessStore(ground).ReadAuthorityAsync()).Newest is { } record
+        ? Describe(record) : throw Refusal.NotFound("the pool has no certificate authority yet: no node of this version has been SPM.");
+
+    public static AuthorityReply Describe(AuthorityRecord record)
+    {
+        using var certificate = X509CertificateLoader.LoadCertificate(record.Certificate);
+        return new AuthorityReply(certificate.ExportCertificatePem() + "\n", AccessToken.PinOf(certificate));
+    }
+
+    public static string? PinOf(AuthorityRecord? record) => record is null ? null : Describe(record).Pin;
+
+    public static GrantReply Describe(GrantRecord grant, string? pin) =>
+        new(grant.Number, grant.Name, WordOf(grant.Role), grant.Made, grant.Ends, grant.By.Length > 0 ? grant.By : null, pin);
+
+    public static string WordOf(GrantRole? role) => $"{role}".ToLowerInvariant();
+
+    public static GrantRole RoleOf(string word) => Enum.TryParse<GrantRole>(word, ignoreCase: true, out var role) && Enum.IsDefined(role) && !char.IsDigit(word[0])
+        ? role : throw Refusal.Invalid(
+            $"'{word}' is not a role. Valid roles: {string.Join(", ", Enum.GetValues<GrantRole>().Select(one => WordOf(one)))}.");
+}

@@ -1,0 +1,71 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.HostId;
+
+namespace OvirtSpm.Coordination.Hosts;
+
+/// <summary>May a person say of this host that it is dead?</summary>
+sealed class DeadHostCheck(Membership membership)
+{
+    /// <param name="hosts">All that the person may mean.</param>
+    public static KnownHost Only(IReadOnlyList<KnownHost> hosts)
+    {
+        if (hosts.Count > 1)
+        {
+            // The name alone does not say which machine is meant, and the wrong one may be writing.
+            throw Refusal.Conflict(
+                $"several host ids have the name '{hosts[0].Name}': " +
+                $"{string.Join(", ", hosts.Select(one => $"{one.Id} ({one.State.ToString().ToLowerInvariant()})"))}. " +
+                "Nothing was changed; specify the host id.");
+        }
+        return hosts[0];
+    }
+
+    /// <exception cref="Refusal">Another one is meant, or it is not proven dead.</exception>
+    public void Check(KnownHost host, string name)
+    {
+        if (host.Id == membership.Identity.HostId)
+        {
+            throw Refusal.Conflict($"{host} is the SPM that is handling this request, so it is alive.");
+        }
+        if (name != host.Name)
+        {
+            throw Refusal.Invalid(
+                $"host id {host.Id} is named '{host.Name}', not '{name}'. Nothing was changed; check again which host is dead.");
+        }
+        CheckDead(host);
+    }
+
+    /// <inheritdoc cref="Check"/>
+    public KnownHost Checked(IReadOnlyList<KnownHost> hosts, string name)
+    {
+        var host = Only(hosts);
+        if (host.IsUnused)
+        {
+            throw Refusal.NotFound($"host id {host.Id} was never used in this pool, so it blocks nothing. 'spm host list' shows the hosts.");
+        }
+        Check(host, name);
+        return host;
+    }
+
+    void CheckDead(KnownHost host)
+    {
+        var dead = membership.Timing.DeadAfter(host.View.IoTimeout, host.Record is { } record ? TimeSpan.FromSeconds(record.WatchdogTimeoutSeconds) : null);
+        var proven = host.State == HostState.Dead || (host.State == HostState.Free && host.View.UnchangedFor > dead);
+        if (!proven)
+        {
+            throw Refusal.Conflict(host.State switch
+            {
+                HostState.Live => $"{host} is alive: it renewed its lease {host.View.UnchangedFor.TotalSeconds:0.#} s ago. Nothing was changed.",
+                HostState.Unreadable =>
+                    $"the lease of {host} is damaged, so the host counts as alive. 'spm lease show --lun LUN' shows the details.",
+                _ =>
+                    $"{host} has not renewed its lease for {host.View.UnchangedFor.TotalSeconds:0} s and will be proven dead in at most " +
+                    $"{Left(dead - host.View.UnchangedFor):0} s. Try again then.",
+            });
+        }
+    }
+
+    /// <summary>In whole seconds: silence is seen with a renewal of our own, so that it may have lasted long enough and not be proven yet.</summary>
+    double Left(TimeSpan silence) => Math.Ceiling((silence + membership.Timing.RenewalInterval + LeaseTiming.RenewalPause).TotalSeconds);
+}

@@ -1,0 +1,90 @@
+using System.Buffers;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.SpmVolume;
+
+namespace OvirtSpm.Coordination.Hosts;
+
+/// <summary>The host records on the LUN: each host writes its own, everybody reads all.</summary>
+sealed class HostRecordStore(IControlArea ground)
+{
+    readonly Lock gate = new();
+
+    /// <summary>Both regions as they were read last, and what they said: what did not change is not parsed again.</summary>
+    readonly byte[] lastFirst = new byte[ground.Layout.HostRecordBytes];
+    readonly byte[] lastSecond = new byte[ground.Layout.HostRecordBytes];
+    readonly HostRecordPair?[] lastPairs = new HostRecordPair?[SpmLayout.Hosts];
+    HostRecordPair[] lastAnswer = [];
+
+    /// <summary>Publishes this host's record in the copy that is not the newest believed one, so that a torn write loses nothing.</summary>
+    public async Task PublishAsync(Func<ulong, HostRecord> recordWithSequence, int hostId)
+    {
+        var pair = await ReadAsync(hostId);
+        var record = recordWithSequence(pair.NextSequence);
+        if (record.Problem() is { } problem)
+        {
+            throw Refusal.Invalid($"this host cannot write its host record to the LUN: {problem}.");
+        }
+        var sector = new byte[ground.Layout.SectorSize];
+        record.Format(sector);
+        await ground.Spm.WriteAsync(ground.Layout.HostRecordOffsetBytes(hostId, pair.NextCopy), sector);
+    }
+
+    public async Task<HostRecordPair> ReadAsync(int hostId)
+    {
+        var first = new byte[ground.Layout.SectorSize];
+        var second = new byte[ground.Layout.SectorSize];
+        await ground.Spm.ReadAsync(ground.Layout.HostRecordOffsetBytes(hostId, 0), first);
+        await ground.Spm.ReadAsync(ground.Layout.HostRecordOffsetBytes(hostId, 1), second);
+        return HostRecordPair.Read(first, second, ground.Superblock.Pool, hostId);
+    }
+
+    /// <summary>Of every host id, the pair of host h at index h − 1.</summary>
+    public Task<HostRecordPair[]> ReadAllAsync() => ReadUpToAsync(SpmLayout.Hosts);
+
+    /// <summary>As <see cref="ReadAllAsync"/>, but reads only host ids up to one; of those above it is told what the last reading showed.</summary>
+    public async Task<HostRecordPair[]> ReadUpToAsync(int highestHost)
+    {
+        // Every host asks all the time; a quarter of a mebibyte of new memory each time would keep the collector busy.
+        var bytes = highestHost * ground.Layout.SectorSize;
+        var buffer = ArrayPool<byte>.Shared.Rent(2 * bytes);
+        var (first, second) = (buffer.AsMemory(0, bytes), buffer.AsMemory(bytes, bytes));
+        await ground.Spm.ReadAsync(ground.Layout.HostRecordsFirst.OffsetBytes, first);
+        await ground.Spm.ReadAsync(ground.Layout.HostRecordsSecond.OffsetBytes, second);
+        var pairs = Parse(first.Span, second.Span);
+        // Not after a failure: whoever gave up on a read does not know whether the device is done with the memory.
+        ArrayPool<byte>.Shared.Return(buffer);
+        return pairs;
+    }
+
+    HostRecordPair[] Parse(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    {
+        lock (gate)
+        {
+            var (size, changed) = (ground.Layout.SectorSize, false);
+            for (var i = 0; i < SpmLayout.Hosts; i++)
+            {
+                var (at, isRead) = (i * size, (i + 1) * size <= first.Length);
+                if (isRead && Changed(first.Slice(at, size), lastFirst.AsSpan(at, size)) | Changed(second.Slice(at, size), lastSecond.AsSpan(at, size)))
+                {
+                    lastPairs[i] = null;
+                }
+                if (lastPairs[i] is null)
+                {
+                    lastPairs[i] = HostRecordPair.Read(lastFirst.AsSpan(at, size), lastSecond.AsSpan(at, size), ground.Superblock.Pool, i + 1);
+                    changed = true;
+                }
+            }
+            return lastAnswer = changed ? [.. lastPairs!] : lastAnswer;
+        }
+    }
+
+    static bool Changed(ReadOnlySpan<byte> now, Span<byte> last)
+    {
+        if (now.SequenceEqual(last))
+        {
+            return false;
+        }
+        now.CopyTo(last);
+        return true;
+    }
+}

@@ -1,0 +1,74 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases;
+
+namespace OvirtSpm.Coordination.Hosts;
+
+/// <summary>The member records on the LUN: each host writes its own while it holds its host id, everybody reads them.</summary>
+sealed class MemberRecordStore(IControlArea ground)
+{
+    ILeaseArea? area;
+
+    /// <summary>Read every second, and whenever somebody shows a key that nobody knows: never in the way of a renewal.</summary>
+    ILeaseArea Area => area ??= ground.Aside(SpmLayout.MemberRecords);
+
+    /// <param name="record">By its sequence number.</param>
+    /// <exception cref="Refusal">A value does not fit.</exception>
+    public async Task PublishAsync(int host, Func<ulong, MemberRecord> record)
+    {
+        var copies = await ReadAsync(host);
+        var next = record(copies.NextSequence);
+        if (next.Problem() is { } problem)
+        {
+            throw Refusal.Invalid($"this host cannot publish its messaging address on the LUN: {problem}.");
+        }
+        var sector = new byte[ground.Layout.SectorSize];
+        next.Format(sector);
+        await ground.Spm.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
+    }
+
+    /// <summary>Closes the key of a host that is dead: nobody believes it until that host has written another record, in its next life.</summary>
+    /// <param name="fenced">The volume <c>spm</c> as the SPM writes it.</param>
+    public async Task CloseAsync(int host, ulong generation, ILeaseArea fenced)
+    {
+        var copies = await ReadAsync(host);
+        // A host may die before it has written a record for its generation, and the first release writes none.
+        var last = copies.Newest ?? new MemberRecord(ground.Superblock.Pool, host, 0, 0, Guid.Empty, new string('0', 64), "", 0);
+        if (generation == 0 || last.Generation > generation || last.Generation == generation && last.IsClosed)
+        {
+            return;
+        }
+        var sector = new byte[ground.Layout.SectorSize];
+        (last with { Generation = generation, Sequence = copies.NextSequence, IsClosed = true }).Format(sector);
+        await fenced.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
+    }
+
+    /// <summary>R11: an operator has confirmed that the machine of this very generation is off, so no write of it is on its way.</summary>
+    public async Task<bool> IsConfirmedDeadAsync(HostHolder holder) => holder.IsBelieved && SpmLayout.IsHost(holder.HostId)
+        && await ReadAsync(holder.HostId) is { Newest: { IsClosed: true } closed } && closed.Generation == holder.Lease!.OwnerGeneration;
+
+    async Task<RecordCopies<MemberRecord>> ReadAsync(int host)
+    {
+        var (first, second) = (new byte[ground.Layout.SectorSize], new byte[ground.Layout.SectorSize]);
+        await ground.Spm.ReadAsync(ground.Layout.MemberRecordOffsetBytes(host, 0), first);
+        await ground.Spm.ReadAsync(ground.Layout.MemberRecordOffsetBytes(host, 1), second);
+        return Parse(first, second, host);
+    }
+
+    /// <returns>Of host ids 1 to <paramref name="highestHost"/>: of host h at index h − 1.</returns>
+    public async Task<RecordCopies<MemberRecord>[]> ReadUpToAsync(int highestHost)
+    {
+        var size = ground.Layout.SectorSize;
+        var (first, second) = (new byte[highestHost * size], new byte[highestHost * size]);
+        await Area.ReadAsync(0, first);
+        await Area.ReadAsync(SpmLayout.MemberRecords.SizeBytes / 2, second);
+        return [.. Enumerable.Range(0, highestHost).Select(i => Parse(first.AsSpan(i * size, size), second.AsSpan(i * size, size), i + 1))];
+    }
+
+    RecordCopies<MemberRecord> Parse(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int host)
+    {
+        MemberRecord.TryParse(first, ground.Superblock.Pool, host, out var one);
+        MemberRecord.TryParse(second, ground.Superblock.Pool, host, out var other);
+        return new RecordCopies<MemberRecord>(one, other);
+    }
+}

@@ -1,0 +1,24 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.OnDisk;
+
+namespace OvirtSpm.Coordination.UserLeases;
+
+/// <summary>The host ids and the SPM lease as they are on disk. Reads only.</summary>
+static class HeldLeases
+{
+    public static async Task<HeldLeasesReply> ReadAsync(IControlArea ground)
+    {
+        var hosts = await LeaseDump.HostsAsync(ground.Ids, ground.Geometry);
+        var spm = await LeaseDump.ResourceAsync(ground.Leases, ground.SpmLeaseOffset, ground.Geometry);
+        return new HeldLeasesReply(
+            ground.Lockspace, [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
+            IControlArea.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion,
+            spm.Leader?.Timestamp);
+    }
+
+    static HostLeaseReply Describe(LeaseDump.HostSector host) => new(
+        host.HostId, Word(host.Error), host.Record?.Resource.ToString(), host.Record?.OwnerGeneration, host.Record?.Timestamp, host.Record?.IoTimeoutSeconds, host.OffsetBytes);
+
+    static string? Word(RecordError error) => error == RecordError.None ? null : error.ToString();
+}

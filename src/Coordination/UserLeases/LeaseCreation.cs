@@ -1,0 +1,152 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Xleases;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.OnDisk;
+
+namespace OvirtSpm.Coordination.UserLeases;
+
+/// <summary>Makes named leases, and the index anew: the SPM's work, under its fence, one at a time.</summary>
+/// <remarks>
+/// As oVirt does it: the record says "updating", the lease is written, the record says done. A crash in between leaves a lease that nobody
+/// finds; the rebuild believes the leases, not the records.
+/// </remarks>
+sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wallClock)
+{
+    readonly FencedArea area = new(ground.ExternalLeases, fence);
+
+    /// <summary>A record shares its sector with others: two changes at once would undo one of them.</summary>
+    readonly SemaphoreSlim one = new(1);
+
+    /// <summary>By which request each lease of this term was made.</summary>
+    readonly Dictionary<string, string> made = [];
+
+    /// <param name="request">R24: asked again with the same one, the lease that it made is the answer.</param>
+    /// <exception cref="Refusal">The name is taken or cannot name a lease, there is no room, or the index cannot be believed.</exception>
+    public async Task<LeaseReply> CreateAsync(string name, string? request = null)
+    {
+        UserLeaseName.Checked(name);
+        return await AloneAsync(async () =>
+        {
+            if (request is not null && made.GetValueOrDefault(name) == request)
+            {
+                return (await new LeaseDirectory(ground).ListAsync()).First(lease => lease.Name == name);
+            }
+            var reply = await MakeAsync(name);
+            if (request is not null)
+            {
+                made[name] = request;
+            }
+            return reply;
+        });
+    }
+
+    /// <summary>Frees a record whose lease is not there.</summary>
+    /// <returns>False when the record, or what lies there, is another by now.</returns>
+    public Task<bool> FreeRecordAsync(int number, string name) => AloneAsync(async () =>
+    {
+        var index = await new LeaseDirectory(ground).IndexAsync();
+        if (index[number].Record?.Name != name
+            || (await LeaseLook.AtAsync(ground, ground.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number))).Fact != LeaseFact.None)
+        {
+            return false;
+        }
+        await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Free);
+        return true;
+    });
+
+    /// <summary>The index from the leases that are there.</summary>
+    /// <exception cref="Refusal">A lease cannot be believed and no record names it: its place would be given to another.</exception>
+    public Task<RebuildLeasesReply> RebuildAsync() => AloneAsync(IndexAnewAsync);
+
+    async Task<T> AloneAsync<T>(Func<Task<T>> change)
+    {
+        await one.WaitAsync();
+        try
+        {
+            var result = await change();
+            // R1: the last write was issued in time; whether it also landed before another SPM's is known only if the term still lasts.
+            return fence.MayWrite() ? result : throw Refusal.Unknown(
+                "this host stopped being SPM while it was updating the lease index. Check the result with 'spm lease list'; " +
+                "it is safe to retry.");
+        }
+        finally
+        {
+            one.Release();
+        }
+    }
+
+    async Task<LeaseReply> MakeAsync(string name)
+    {
+        var index = await LeaseIndexStore.ReadAsync(ground);
+        if (index.Error == XleasesError.Empty)
+        {
+            // A domain that was made before leases had names; nothing there could be lost.
+            await IndexAnewAsync();
+        }
+        index = await new LeaseDirectory(ground).IndexAsync();
+        if (index.Find(name) is { } there)
+        {
+            LeaseDirectory.Find(index, name);
+            throw Refusal.Conflict(
+                $"lease '{name}' already exists, at byte {XleasesLayout.LeaseOffsetBytes(there)} of the volume 'xleases'.");
+        }
+        var capacity = XleasesLayout.Capacity(ground.ExternalLeases.SizeBytes);
+        var number = index.FindFree(capacity)
+            ?? throw Refusal.NoSpace($"the volume 'xleases' has room for {capacity} leases, and all are in use.");
+        await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number) with { IsUpdating = true });
+        var offset = XleasesLayout.LeaseOffsetBytes(number);
+        await ResourceFormat.InitialiseAsync(area, offset, ground.Geometry, ground.Lockspace, name);
+        await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number));
+        return new LeaseReply(name, offset, "free", null, null, null, 0, null);
+    }
+
+    async Task<RebuildLeasesReply> IndexAnewAsync()
+    {
+        var old = await LeaseIndexStore.ReadAsync(ground);
+        var sector = new byte[ground.SectorSize];
+        var records = new SortedDictionary<int, XleasesRecord>();
+        var unnamed = new List<string>();
+        for (var number = 0; number < XleasesLayout.Capacity(ground.ExternalLeases.SizeBytes); number++)
+        {
+            var offset = XleasesLayout.LeaseOffsetBytes(number);
+            await ground.ExternalLeases.ReadAsync(offset, sector);
+            var error = LeaderRecord.TryParse(LeaderKind.Resource, sector, out var leader);
+            if (error is RecordError.WrongMagic or RecordError.Cleared || (error == RecordError.None && !leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace))))
+            {
+                continue;
+            }
+            if (error != RecordError.None)
+            {
+                records.Add(number, old[number].Record switch
+                {
+                    { IsFree: false } known when known == XleasesRecord.Keeping(number) => known,
+                    { IsFree: false } known => XleasesRecord.Of(known.Name, number),
+                    _ => throw Refusal.Damaged(
+                        $"the index was not changed: the lease at byte {offset} of the volume 'xleases' is damaged: {error.Explain()}."),
+                });
+                continue;
+            }
+            var name = leader!.Resource.ToString();
+            if (name.Length == 0)
+            {
+                continue;
+            }
+            if (XleasesRecord.CanName(name) && leader.Resource.Means(LeaseName.Of(name)))
+            {
+                records.Add(number, XleasesRecord.Of(name, number));
+                continue;
+            }
+            records.Add(number, XleasesRecord.Keeping(number));
+            unnamed.Add(
+                $"the lease '{name}' at {offset} of the volume 'xleases' has a name that the index cannot store; " +
+                "it cannot be looked up by name, and its area stays reserved. Remove it with the program that created it.");
+        }
+        if (records.Values.GroupBy(record => record.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        {
+            throw Refusal.Damaged($"the index was not changed: two leases are named '{twice.Key}'. Remove one of them with the program that created it.");
+        }
+        await LeaseIndexStore.WriteWholeAsync(area, ground.Lockspace, wallClock.GetUtcNow(), records);
+        return new RebuildLeasesReply([.. records.Values.Where(record => !record.IsUpdating).Select(record => record.Name)], unnamed);
+    }
+}

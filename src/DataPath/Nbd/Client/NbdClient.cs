@@ -1,0 +1,235 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace OvirtSpm.DataPath.Nbd.Client;
+
+/// <summary>A client of one NBD export: fixed newstyle, any number of requests in flight. Replies are simple ones, or chunks where its map was asked for.</summary>
+/// <remarks>
+/// Big-endian. Source: the NBD project's doc/proto.md.
+/// <code>
+/// request  0 u32 0x25609513   4 u16 flags   6 u16 type   8 u64 cookie   16 u64 offset   24 u32 length   28 data of a write
+/// reply    0 u32 0x67446698   4 u32 error   8 u64 cookie  16 data of a read without error
+/// </code>
+/// The caller bounds the requests in flight; requests larger than 32 MiB are not sent.
+/// </remarks>
+sealed class NbdClient : IAsyncDisposable
+{
+    const ushort Read = 0, Write = 1, Disconnect = 2, Flush = 3, WriteZeroes = 6, BlockStatus = 7;
+    const int RequestBytes = 28, ReplyBytes = 16;
+    const uint RequestMagic = 0x25609513, ReplyMagic = 0x67446698;
+
+    readonly Socket socket;
+    readonly NetworkStream stream;
+    readonly NbdTerms terms;
+    readonly SemaphoreSlim sending = new(1);
+    readonly ConcurrentDictionary<ulong, NbdPending> open = new();
+    readonly CancellationTokenSource closing = new();
+    Task receiving = Task.CompletedTask;
+    ulong lastCookie;
+    IOException? ended;
+    int disposed;
+
+    NbdClient(Socket socket, NetworkStream stream, NbdTerms terms) => (this.socket, this.stream, this.terms) = (socket, stream, terms);
+
+    public long SizeBytes => terms.SizeBytes;
+
+    /// <summary>The server answers <see cref="StatusAsync"/>.</summary>
+    public bool HasMap => terms.HasMap;
+
+    /// <summary>Requests begin and end at multiples of it; known where the map was asked for.</summary>
+    public int BlockBytes => terms.BlockBytes;
+
+    /// <exception cref="IOException">Nothing listens there, or what listens is not NBD or refuses the export; the message says which.</exception>
+    public static Task<NbdClient> ConnectAsync(string path, string export, CancellationToken stop) =>
+        ConnectAsync(new UnixDomainSocketEndPoint(path), path, export, withMap: false, stop);
+
+    /// <param name="name">Of the place, for people.</param>
+    /// <param name="withMap">To learn where it has data, if the server knows.</param>
+    /// <param name="context">The meta context of another map than that.</param>
+    /// <inheritdoc cref="ConnectAsync(string, string, CancellationToken)"/>
+    public static async Task<NbdClient> ConnectAsync(EndPoint place, string name, string export, bool withMap, CancellationToken stop, string? context = null)
+    {
+        var socket = place is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
+        try
+        {
+            await socket.ConnectAsync(place, stop);
+            var stream = new NetworkStream(socket, ownsSocket: true);
+            var client = new NbdClient(socket, stream, await NbdGreeting.NegotiateAsync(stream, export, withMap, stop, context));
+            client.receiving = client.ReceiveAsync();
+            return client;
+        }
+        catch (Exception failed) when (failed is SocketException or EndOfStreamException)
+        {
+            socket.Dispose();
+            throw new IOException($"no NBD export '{export}' at {name}: {failed.Message}", failed);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>A machine that went away says nothing: without probes a read would wait for ever.</summary>
+    static Socket Tcp()
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 20);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 4);
+        return socket;
+    }
+
+    /// <returns>The server's error number; 0: done.</returns>
+    /// <exception cref="IOException">The connection is gone; whether the write took effect is unknown.</exception>
+    public Task<uint> WriteAsync(long offset, ReadOnlyMemory<byte> data, CancellationToken stop) =>
+        SendAsync(Write, offset, data.Length, data, default, stop);
+
+    public async Task<uint> ReadAsync(long offset, Memory<byte> target, CancellationToken stop)
+    {
+        for (var done = 0; done < target.Length; done += terms.LargestBytes)
+        {
+            var piece = target.Slice(done, Math.Min(terms.LargestBytes, target.Length - done));
+            if (await SendAsync(Read, offset + done, piece.Length, default, piece, stop) is not 0 and var error)
+            {
+                return error;
+            }
+        }
+        return 0;
+    }
+
+    /// <summary>At most 1 GiB at a time.</summary>
+    public Task<uint> ZeroAsync(long offset, int length, CancellationToken stop) => SendAsync(WriteZeroes, offset, length, default, default, stop);
+
+    public Task<uint> FlushAsync(CancellationToken stop) => SendAsync(Flush, 0, 0, default, default, stop);
+
+    /// <summary>Where there is data, from an offset on: perhaps not as far as was asked, perhaps further.</summary>
+    public async Task<(uint Error, IReadOnlyList<NbdExtent> Extents)> StatusAsync(long offset, int length, CancellationToken stop)
+    {
+        var request = new NbdPending(offset, default);
+        return (await AskAsync(BlockStatus, offset, length, default, request, stop), request.Extents);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref disposed, 1) != 0)
+        {
+            return;
+        }
+        if (Volatile.Read(ref ended) is null)
+        {
+            var farewell = new byte[RequestBytes];
+            Format(farewell, Disconnect, 0, 0, 0);
+            await sending.WaitAsync();
+            try
+            {
+                await stream.WriteAsync(farewell);
+            }
+            catch (IOException)
+            {
+                // Nobody is left to say good-bye to.
+            }
+            finally
+            {
+                sending.Release();
+            }
+        }
+        await closing.CancelAsync();
+        await receiving;
+        await stream.DisposeAsync();
+        socket.Dispose();
+        closing.Dispose();
+    }
+
+    Task<uint> SendAsync(ushort type, long offset, int length, ReadOnlyMemory<byte> data, Memory<byte> target, CancellationToken stop) =>
+        AskAsync(type, offset, length, data, new NbdPending(offset, target), stop);
+
+    async Task<uint> AskAsync(ushort type, long offset, int length, ReadOnlyMemory<byte> data, NbdPending request, CancellationToken stop)
+    {
+        var header = new byte[RequestBytes];
+        await sending.WaitAsync(stop);
+        try
+        {
+            var cookie = ++lastCookie;
+            Format(header, type, cookie, offset, length);
+            open[cookie] = request;
+            if (Volatile.Read(ref ended) is { } end)
+            {
+                throw new IOException(end.Message, end);
+            }
+            // Not under the caller's token: half a request would garble the ones after it.
+            await stream.WriteAsync(header, closing.Token);
+            if (data.Length > 0)
+            {
+                await stream.WriteAsync(data, closing.Token);
+            }
+        }
+        finally
+        {
+            sending.Release();
+        }
+        return await request.Answer.Task.WaitAsync(stop);
+    }
+
+    static void Format(Span<byte> header, ushort type, ulong cookie, long offset, int length)
+    {
+        BinaryPrimitives.WriteUInt32BigEndian(header, RequestMagic);
+        BinaryPrimitives.WriteUInt16BigEndian(header[6..], type);
+        BinaryPrimitives.WriteUInt64BigEndian(header[8..], cookie);
+        BinaryPrimitives.WriteInt64BigEndian(header[16..], offset);
+        BinaryPrimitives.WriteInt32BigEndian(header[24..], length);
+    }
+
+    async Task ReceiveAsync()
+    {
+        var header = new byte[ReplyBytes + 4];
+        try
+        {
+            while (true)
+            {
+                await stream.ReadExactlyAsync(header.AsMemory(0, ReplyBytes), closing.Token);
+                var (magic, cookie) = (BinaryPrimitives.ReadUInt32BigEndian(header), BinaryPrimitives.ReadUInt64BigEndian(header.AsSpan(8)));
+                if (magic is not (ReplyMagic or NbdPending.Magic) || !open.TryGetValue(cookie, out var request))
+                {
+                    throw new IOException(
+                        $"the NBD server's reply {Convert.ToHexString(header, 0, ReplyBytes)} does not match any request");
+                }
+                if (magic == ReplyMagic)
+                {
+                    await ReadSimpleAsync(request, BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(4)));
+                    open.TryRemove(cookie, out _);
+                    continue;
+                }
+                await stream.ReadExactlyAsync(header.AsMemory(ReplyBytes, 4), closing.Token);
+                if (await request.ReadChunkAsync(
+                    stream, BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(4)), BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(6)), BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(ReplyBytes)), closing.Token))
+                {
+                    open.TryRemove(cookie, out _);
+                }
+            }
+        }
+        catch (Exception failed) when (failed is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            var end = new IOException(
+                $"the NBD connection was lost: {(failed is EndOfStreamException ? "the server closed it" : failed.Message)}", failed);
+            Volatile.Write(ref ended, end);
+            // After `ended` is set nobody adds another request without seeing it.
+            foreach (var waiting in open.Values)
+            {
+                waiting.Answer.TrySetException(end);
+            }
+        }
+    }
+
+    async Task ReadSimpleAsync(NbdPending request, uint error)
+    {
+        if (error == 0 && request.Target.Length > 0)
+        {
+            await stream.ReadExactlyAsync(request.Target, closing.Token);
+        }
+        request.Answer.TrySetResult(error);
+    }
+}

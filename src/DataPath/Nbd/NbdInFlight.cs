@@ -1,0 +1,74 @@
+namespace OvirtSpm.DataPath.Nbd;
+
+/// <summary>The requests of one connection that have begun and not been answered: bounded in number and in bytes.</summary>
+internal sealed class NbdInFlight(int requestsMax, long bytesMax)
+{
+    readonly Lock guard = new();
+    readonly TaskCompletionSource drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    TaskCompletionSource? room;
+    int requests;
+    long bytes;
+    bool closed;
+
+    /// <summary>Completes when the connection is closed and the last request has ended.</summary>
+    public Task Drained => drained.Task;
+
+    /// <summary>Takes a place, waiting for one. Only the connection's reader calls this.</summary>
+    /// <returns>False once closed: what still comes from this client is not begun.</returns>
+    public ValueTask<bool> TryEnterAsync(long lengthBytes)
+    {
+        Task wait;
+        lock (guard)
+        {
+            if (closed)
+            {
+                return new(false);
+            }
+
+            if (requests < requestsMax && (bytes + lengthBytes <= bytesMax || bytes == 0))
+            {
+                requests++;
+                bytes += lengthBytes;
+                return new(true);
+            }
+
+            room = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            wait = room.Task;
+        }
+
+        return TryAgainAsync(wait, lengthBytes);
+    }
+
+    public void Leave(long lengthBytes)
+    {
+        lock (guard)
+        {
+            requests--;
+            bytes -= lengthBytes;
+            room?.TrySetResult();
+            if (requests == 0 && closed)
+            {
+                drained.TrySetResult();
+            }
+        }
+    }
+
+    public void Close()
+    {
+        lock (guard)
+        {
+            closed = true;
+            room?.TrySetResult();
+            if (requests == 0)
+            {
+                drained.TrySetResult();
+            }
+        }
+    }
+
+    async ValueTask<bool> TryAgainAsync(Task wait, long lengthBytes)
+    {
+        await wait;
+        return await TryEnterAsync(lengthBytes);
+    }
+}

@@ -1,0 +1,68 @@
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.DataPath;
+
+/// <summary>Changes of an export's access and size while its guest has it open.</summary>
+public sealed partial class VolumeExport
+{
+    long maximumBytes;
+    volatile bool readOnly, mayTurn;
+    volatile Standby? standby;
+    int awaitingTurn;
+
+    long INbdExport.SizeBytes => AnnouncedBytes;
+
+    bool INbdExport.ReadOnly => !mayTurn;
+
+    long AnnouncedBytes => Math.Max(SizeBytes, mayTurn ? options.AnnouncedBytes : 0);
+
+    /// <summary>G4: another host writes it, and its guest is about to come here. Writes wait until this host may write.</summary>
+    /// <param name="current">Reads where the volume lies by now: the other host makes it grow.</param>
+    public void StandBy(Func<Task<SegmentTable>> current) => (standby, mayTurn) = (standby ?? new Standby(current), true);
+
+    public async Task TurnAsync(bool readOnly, long maximumBytes)
+    {
+        Volatile.Write(ref this.maximumBytes, maximumBytes);
+        this.readOnly = readOnly;
+        if (!readOnly)
+        {
+            mayTurn = true;
+            Interlocked.Exchange(ref standby, null)?.Turned.SetResult();
+        }
+        else if (issued.Count > 0 || await FlushAsync(CancellationToken.None) != NbdError.None)
+        {
+            // R8: the entry for writing stays.
+            throw new IOException($"writes to volume {Name} are still in flight on the device.");
+        }
+    }
+
+    Task AwaitTurnAsync(CancellationToken gone) => standby is { } waiting ? AwaitTurnAsync(waiting, gone) : Task.CompletedTask;
+
+    async Task AwaitTurnAsync(Standby waiting, CancellationToken gone)
+    {
+        Interlocked.Increment(ref awaitingTurn);
+        // No limit: a QEMU that gets an error while it opens an image throws that disk away.
+        await waiting.Turned.Task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Interlocked.Decrement(ref awaitingTurn);
+    }
+
+    async Task<NbdError> FollowAsync(Standby waiting)
+    {
+        try
+        {
+            var now = await waiting.Current();
+            return now.AllocatedBytes <= table.AllocatedBytes || Grow(now) is GrowOutcome.Grown || now.AllocatedBytes <= table.AllocatedBytes
+                ? NbdError.None : Answer(NbdError.Io);
+        }
+        catch (Exception problem) when (problem is IOException or Contracts.Refusal)
+        {
+            return Failed(problem);
+        }
+    }
+
+    sealed record Standby(Func<Task<SegmentTable>> Current)
+    {
+        public TaskCompletionSource Turned { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text;
+using OvirtSpm.Formats.Qcow2;
+
+namespace OvirtSpm.Formats.Foreign;
+
+/// <summary>What a file begins like. Said to people who may have declared the wrong format; it never decides how a file is read.</summary>
+/// <param name="Name">With its article.</param>
+/// <param name="Advice">What to do if it is one.</param>
+/// <param name="Format">The format that it would be declared as; null when none of ours.</param>
+sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
+{
+    const int LookedAt = 512;
+
+    static readonly (int At, byte[] Magic, FileKind Kind)[] known =
+    [
+        (0, [.. "QFI"u8, 0xfb], new("a qcow2", "specify its format (--format qcow2)", DiskFormat.Qcow2)),
+        (0, [.. "KDMV"u8], new("a vmdk", "specify its format (--format vmdk)", DiskFormat.Vmdk)),
+        (0, [.. "# Disk DescriptorFile"u8], new("a vmdk descriptor",
+            "the disk data is in the files that it refers to", DiskFormat.Vmdk)),
+        (0, [.. "conectix"u8], new("a vhd", "specify its format (--format vhd)", DiskFormat.Vpc)),
+        (0, [.. "vhdxfile"u8], Converted("a VHDX", "vhdx")),
+        (64, [0x7f, 0x10, 0xda, 0xbe], Converted("a VDI", "vdi")),
+        (0, [0x1f, 0x8b, 8], Packed("gzip", "gunzip")),
+        (0, [0xfd, .. "7zXZ"u8, 0], Packed("xz", "unxz")),
+        (0, [0x28, 0xb5, 0x2f, 0xfd], Packed("zstd", "unzstd")),
+        (0, [0x04, 0x22, 0x4d, 0x18], Packed("lz4", "unlz4")),
+        (0, [.. "BZh"u8], Packed("bzip2", "bunzip2")),
+        (0, [.. "PK"u8, 3, 4], Packed("zip", "unzip")),
+        (0, [.. "7z"u8, 0xbc, 0xaf, 0x27, 0x1c], Packed("7z", "7z x")),
+        (257, [.. "ustar"u8], new("an archive (tar or OVA)", "unpack it first ('tar -xf'): the disk is one of the files in it")),
+        .. new[] { "<!DOCTYPE", "<!doctype", "<html", "<HTML", "<?xml" }.Select(start =>
+            (0, Encoding.ASCII.GetBytes(start), new FileKind("a web page", "the download returned that instead of the disk image"))),
+    ];
+
+    public static async ValueTask<FileKind?> OfAsync(IImageArea area)
+    {
+        var start = new byte[Math.Min(area.SizeBytes, LookedAt)];
+        await area.ReadAsync(0, start);
+        return Array.Find(known, one => start.Length >= one.At && start.AsSpan(one.At).StartsWith(one.Magic)).Kind;
+    }
+
+    static FileKind Packed(string by, string how) => new($"a file compressed with {by}", $"unpack it first ('{how}')");
+
+    static FileKind Converted(string name, string format) => new(name, $"convert it first: 'qemu-img convert -f {format} -O qcow2 FILE NEW'");
+}

@@ -1,0 +1,96 @@
+using OvirtSpm.Formats.Qcow2;
+
+namespace OvirtSpm.Formats.Foreign;
+
+/// <summary>Is a file what it is declared to be, and a whole disk in itself? Read here, before a program that follows names opens it.</summary>
+public static class SourceHeader
+{
+    /// <summary>Why an increment is not a disk.</summary>
+    public const string IncrementAlone =
+        "it is an incremental image, which holds only the changes. 'spm volume restore' takes a full backup with its increments. " +
+        "For an export, rebase it onto its base with 'qemu-img rebase -u', and flatten both with 'qemu-img convert'";
+
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    public static async ValueTask<SourceCheck> ReadAsync(IImageArea area, DiskFormat format)
+    {
+        var check = await ReadDeclaredAsync(area, format);
+        return check is SourceCheck.Refused && await FileKind.OfAsync(area) is { } kind && kind.Format != format
+            ? new SourceCheck.Refused($"it looks like {kind.Name}. If it is one, {kind.Advice}")
+            : check;
+    }
+
+    static async ValueTask<SourceCheck> ReadDeclaredAsync(IImageArea area, DiskFormat format) => format switch
+    {
+        DiskFormat.Raw => await ReadRawAsync(area),
+        DiskFormat.Qcow2 => await ReadQcow2Async(area),
+        DiskFormat.Vpc => await VhdFooter.ReadAsync(area),
+        DiskFormat.Vmdk => await VmdkHeader.ReadAsync(area),
+        _ => throw new InvalidOperationException("a closed set of formats"),
+    };
+
+    /// <summary>Any bytes are a raw disk. Those that look like a mistake are taken with a word about it.</summary>
+    static async ValueTask<SourceCheck> ReadRawAsync(IImageArea area) => area.SizeBytes == 0
+        ? new SourceCheck.Refused("it is empty")
+        : new SourceCheck.Whole(area.SizeBytes) { Doubt = await DoubtAsync(area) };
+
+    static async ValueTask<string?> DoubtAsync(IImageArea area)
+    {
+        if (await FileKind.OfAsync(area) is { } kind)
+        {
+            return $"looks like {kind.Name}; treated as raw, as requested. If it is one, {kind.Advice}";
+        }
+        var end = await PartitionTable.EndAsync(area);
+        return end > area.SizeBytes
+            ? $"has {area.SizeBytes} bytes, but its partition table requires {end}; used as is. " +
+              "If it is truncated, copy or download it again"
+            : null;
+    }
+
+    static async ValueTask<SourceCheck> ReadQcow2Async(IImageArea area)
+    {
+        try
+        {
+            var image = await Qcow2Image.OpenAsync(area);
+            image.CheckLayout();
+            SourceCheck? refused = image switch
+            {
+                { Extensions.BackingFile: { } below } => new SourceCheck.Refused(
+                    $"it is only part of a disk: the rest is in its backing file '{below}', which is not opened. " +
+                    "Flatten it first (run 'qemu-img convert' where its files are)"),
+                { Extensions.IsIncrement: true } => new SourceCheck.Refused(IncrementAlone),
+                { Header.HasDataFile: true } => new SourceCheck.Refused(
+                    $"its data is in an external file{(image.Extensions.DataFile is { } data ? $", '{data}'" : "")}, which is not " +
+                    "opened. Convert it first, where its files are"),
+                { Header.Encryption: not Qcow2Encryption.None } => new SourceCheck.Refused("it is encrypted. Decrypt it first ('qemu-img convert' with its key)"),
+                { Header.IsCorrupt: true } => new SourceCheck.Refused("its header marks it as corrupt. Check it with 'qemu-img check'"),
+                { Header.VirtualSizeBytes: 0 } => new SourceCheck.Refused("its virtual size is zero"),
+                _ => null,
+            };
+            if (refused is not null)
+            {
+                return refused;
+            }
+            await Qcow2Whole.CheckAsync(image, area);
+            return new SourceCheck.Whole(image.Header.VirtualSizeBytes);
+        }
+        catch (Qcow2Refused refused)
+        {
+            return new SourceCheck.Refused(refused.Fault == Qcow2Fault.Truncated
+                ? $"it is truncated: {refused.Message}. Copy or download it again" : refused.Message);
+        }
+    }
+}
+
+/// <summary>What the header of a file says. Exactly one of the two kinds.</summary>
+public abstract record SourceCheck
+{
+    /// <summary>The file is a whole disk of the declared format.</summary>
+    public sealed record Whole(long VirtualSizeBytes) : SourceCheck
+    {
+        /// <summary>Why it may be a mistake all the same; what the file does, and what to do.</summary>
+        public string? Doubt { get; init; }
+    }
+
+    /// <param name="Why">A clause about "it", and what to do where there is something.</param>
+    public sealed record Refused(string Why) : SourceCheck;
+}

@@ -1,0 +1,88 @@
+namespace OvirtSpm.Formats.Qcow2;
+
+/// <summary>How far an image can reach when it has taken in what the one above it holds.</summary>
+/// <remarks>
+/// A cluster that it has is written where it is; only what it lacks comes on top, and QEMU puts that into gaps or behind the end. On top
+/// come tables: an L2 table for each range that had none, refcount blocks, and an L1 table and bitmaps, which are written anew. Where an
+/// internal snapshot shares the clusters, every one that is written is a new one.
+/// </remarks>
+public static class Qcow2Union
+{
+    /// <summary>A larger refcount table, and the bitmap directory.</summary>
+    private const int Spare = 4;
+
+    /// <param name="capacityBytes">The disk that the lower image will have.</param>
+    /// <returns>At most; whole clusters from the start of the lower image.</returns>
+    /// <exception cref="Qcow2Refused"/>
+    public static async ValueTask<long> EndAsync(IImageArea upper, IImageArea lower, long capacityBytes)
+    {
+        var end = (await Qcow2End.FindAsync(lower)).EndOffset;
+        var image = await Qcow2Image.OpenAsync(lower);
+        var header = image.Header;
+        var (data, tables) = await MissingAsync(await Qcow2Image.OpenAsync(upper), image);
+        var l1 = header.ClustersOf(Divide(capacityBytes, header.L2CoverageBytes) * 8);
+        var bitmaps = (await Qcow2Bitmaps.ReadAsync(image)).Sum(bitmap =>
+        {
+            var clusters = header.ClustersOf(Divide(Divide(capacityBytes, bitmap.GranularityBytes), 8));
+            return clusters + header.ClustersOf(clusters * 8);
+        });
+        var more = data + tables + l1 + bitmaps + Spare;
+        return end + ((more + Divide((end >> header.ClusterBits) + more, header.RefcountBlockEntries - 1)) << header.ClusterBits);
+    }
+
+    /// <summary>Clusters and L2 tables of the lower image that have to be made for what the upper one holds.</summary>
+    private static async ValueTask<(long Data, long Tables)> MissingAsync(Qcow2Image upper, Qcow2Image lower)
+    {
+        var header = lower.Header;
+        var (data, tables, done, lastTable) = (0L, 0L, 0L, -1L);
+        await using var there = Places(lower).GetAsyncEnumerator();
+        var more = await there.MoveNextAsync();
+        await foreach (var extent in Qcow2Map.ReadAsync(upper))
+        {
+            if (extent.Kind == MapKind.Unallocated)
+            {
+                continue;
+            }
+            // Zeros of whole clusters are a flag in the table.
+            var isFlag = extent.Kind == MapKind.Zero && header.Version > 2 && header.IsOnCluster(extent.Start) && header.IsOnCluster(extent.Length);
+            var to = header.ClustersOf(extent.Start + extent.Length);
+            for (var at = Math.Max(done, extent.Start >> header.ClusterBits); at < to;)
+            {
+                while (more && there.Current.End <= at)
+                {
+                    more = await there.MoveNextAsync();
+                }
+                if (more && there.Current.First <= at)
+                {
+                    at = Math.Min(to, there.Current.End);
+                    continue;
+                }
+                var next = more ? Math.Min(to, there.Current.First) : to;
+                data += isFlag ? 0 : next - at;
+                var (first, last) = (Math.Max(lastTable + 1, at / header.L2Entries), (next - 1) / header.L2Entries);
+                tables += Math.Max(0, last - first + 1);
+                (lastTable, at) = (Math.Max(lastTable, last), next);
+            }
+            done = Math.Max(done, to);
+        }
+        return (data, tables);
+    }
+
+    /// <summary>Clusters that are written in place.</summary>
+    private static async IAsyncEnumerable<(long First, long End)> Places(Qcow2Image image)
+    {
+        if (image.Header.Snapshots > 0)
+        {
+            yield break;
+        }
+        await foreach (var extent in Qcow2Map.ReadAsync(image))
+        {
+            if (extent.Offset is not null)
+            {
+                yield return (extent.Start >> image.Header.ClusterBits, image.Header.ClustersOf(extent.Start + extent.Length));
+            }
+        }
+    }
+
+    private static long Divide(long value, long by) => (value / by) + (value % by == 0 ? 0 : 1);
+}

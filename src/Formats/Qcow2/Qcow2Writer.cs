@@ -1,0 +1,169 @@
+using System.Buffers.Binary;
+
+namespace OvirtSpm.Formats.Qcow2;
+
+/// <summary>Makes a new qcow2 image from the front to the back, in one pass: only what is written takes space, and the rest is the image's below it.</summary>
+/// <remarks>
+/// <code>
+/// header | L1 table | clusters, and behind those of each 512 MiB of the disk their L2 table | refcount blocks | refcount table
+/// </code>
+/// Every cluster is used once, so the counts are known at the end. Until then the file has no header and is no image.
+/// </remarks>
+public sealed class Qcow2Writer
+{
+    public const int ClusterBytes = 1 << ClusterBits;
+
+    private const int ClusterBits = 16, HeaderBytes = 104, RefcountOrder = 4, EntryBytes = 8;
+    private const int TableEntries = ClusterBytes / EntryBytes, CountsPerBlock = ClusterBytes / 2;
+
+    private readonly Stream file;
+    private readonly long sizeBytes;
+    private readonly byte[] l1, l2 = new byte[ClusterBytes];
+    private long end, reached;
+    private int table = -1;
+
+    /// <param name="file">Empty, and can be written at any place.</param>
+    /// <param name="sizeBytes">Of the disk.</param>
+    public Qcow2Writer(Stream file, long sizeBytes)
+    {
+        (this.file, this.sizeBytes) = (file, sizeBytes);
+        l1 = new byte[Clusters(Math.Max(1, Clusters(Clusters(sizeBytes) * EntryBytes)) * EntryBytes) * ClusterBytes];
+        end = ClusterBytes + l1.Length;
+    }
+
+    /// <inheritdoc cref="Qcow2Extensions.IsIncrement"/>
+    public bool IsIncrement { get; init; }
+
+    /// <summary>Turns the first cluster of such an image back into what was written, after <c>qemu-img rebase -u</c>.</summary>
+    /// <remarks>That command adds a backing file, optional fields and extensions. Every field that locates data is kept as it is.</remarks>
+    public static void RestoreHeader(Span<byte> cluster, bool isIncrement)
+    {
+        cluster[8..20].Clear();
+        cluster[HeaderBytes..].Clear();
+        BinaryPrimitives.WriteInt32BigEndian(cluster[100..], HeaderBytes);
+        BinaryPrimitives.WriteUInt32BigEndian(cluster[HeaderBytes..], isIncrement ? Qcow2Extensions.Increment : 0);
+    }
+
+    /// <param name="offsetBytes">On a cluster, and behind everything that was written before.</param>
+    /// <param name="data">Whole clusters, or what the disk has of the last one.</param>
+    public async Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
+    {
+        Advance(offsetBytes, data.Length);
+        while (data.Length > 0)
+        {
+            await OpenTableAsync(offsetBytes, stop);
+            var part = data[..(int)Math.Min(data.Length, (((long)table + 1) * TableEntries * ClusterBytes) - offsetBytes)];
+            for (var at = 0L; at < part.Length; at += ClusterBytes)
+            {
+                Map(offsetBytes + at, Qcow2L2.Copied | (ulong)(end + at));
+            }
+            file.Position = end;
+            await file.WriteAsync(part, stop);
+            end += Clusters(part.Length) * ClusterBytes;
+            (offsetBytes, data) = (offsetBytes + part.Length, data[part.Length..]);
+        }
+    }
+
+    /// <summary>Reads as zeros, whatever is below.</summary>
+    /// <inheritdoc cref="WriteAsync"/>
+    public async Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop)
+    {
+        Advance(offsetBytes, lengthBytes);
+        for (var at = offsetBytes; at < offsetBytes + lengthBytes; at += ClusterBytes)
+        {
+            await OpenTableAsync(at, stop);
+            Map(at, Qcow2L2.Zero);
+        }
+    }
+
+    /// <summary>From here on the file is an image.</summary>
+    public async Task FinishAsync(CancellationToken stop)
+    {
+        await CloseTableAsync(stop);
+        var used = end / ClusterBytes;
+        var (blocks, tables) = (0L, 0L);
+        // The counts are counted, too.
+        while (blocks * CountsPerBlock < used + blocks + tables || tables * TableEntries < blocks)
+        {
+            blocks = Pieces(used + blocks + tables, CountsPerBlock);
+            tables = Pieces(blocks, TableEntries);
+        }
+        var (counts, places) = (new byte[ClusterBytes], new byte[tables * ClusterBytes]);
+        file.Position = end;
+        for (var block = 0L; block < blocks; block++)
+        {
+            var counted = (int)Math.Min(CountsPerBlock, used + blocks + tables - (block * CountsPerBlock));
+            counts.AsSpan().Clear();
+            for (var i = 0; i < counted; i++)
+            {
+                counts[(2 * i) + 1] = 1;
+            }
+            await file.WriteAsync(counts, stop);
+            BinaryPrimitives.WriteInt64BigEndian(places.AsSpan((int)block * EntryBytes), end + (block * ClusterBytes));
+        }
+        await file.WriteAsync(places, stop);
+        file.Position = ClusterBytes;
+        await file.WriteAsync(l1, stop);
+        file.Position = 0;
+        await file.WriteAsync(Header(end + (blocks * ClusterBytes), (int)tables), stop);
+        await file.FlushAsync(stop);
+    }
+
+    /// <summary><see cref="Qcow2Header"/> has the places.</summary>
+    private byte[] Header(long refcountTable, int refcountTableClusters)
+    {
+        var header = new byte[ClusterBytes];
+        "QFI"u8.CopyTo(header);
+        header[3] = 0xFB;
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(4), 3);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(20), ClusterBits);
+        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(24), sizeBytes);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(36), (int)Math.Max(1, Pieces(Clusters(sizeBytes), TableEntries)));
+        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(40), ClusterBytes);
+        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(48), refcountTable);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(56), refcountTableClusters);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(96), RefcountOrder);
+        RestoreHeader(header, IsIncrement);
+        return header;
+    }
+
+    private void Advance(long offsetBytes, long lengthBytes)
+    {
+        if (offsetBytes < reached || offsetBytes % ClusterBytes != 0 || offsetBytes + lengthBytes > sizeBytes || (lengthBytes % ClusterBytes != 0 && offsetBytes + lengthBytes != sizeBytes))
+        {
+            throw new InvalidOperationException(
+                $"{lengthBytes} bytes at {offsetBytes} of {sizeBytes} are not the next clusters after {reached}.");
+        }
+        reached = offsetBytes + lengthBytes;
+    }
+
+    private void Map(long offsetBytes, ulong entry) =>
+        BinaryPrimitives.WriteUInt64BigEndian(l2.AsSpan((int)(offsetBytes / ClusterBytes % TableEntries) * EntryBytes), entry);
+
+    private async Task OpenTableAsync(long offsetBytes, CancellationToken stop)
+    {
+        var wanted = (int)(offsetBytes / ClusterBytes / TableEntries);
+        if (wanted != table)
+        {
+            await CloseTableAsync(stop);
+            table = wanted;
+        }
+    }
+
+    private async Task CloseTableAsync(CancellationToken stop)
+    {
+        if (table < 0)
+        {
+            return;
+        }
+        BinaryPrimitives.WriteUInt64BigEndian(l1.AsSpan(table * EntryBytes), Qcow2L2.Copied | (ulong)end);
+        file.Position = end;
+        await file.WriteAsync(l2, stop);
+        l2.AsSpan().Clear();
+        end += ClusterBytes;
+    }
+
+    private static long Clusters(long bytes) => Pieces(bytes, ClusterBytes);
+
+    private static long Pieces(long all, long each) => (all + each - 1) / each;
+}

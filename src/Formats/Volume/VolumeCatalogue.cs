@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using OvirtSpm.Formats.Domain;
+
+namespace OvirtSpm.Formats.Volume;
+
+/// <summary>All volumes of a domain, each joined from its LV and its slot.</summary>
+public static class VolumeCatalogue
+{
+    /// <param name="domain">The domain's UUID.</param>
+    /// <param name="volumes">Every LV of the group; special ones are passed over.</param>
+    /// <param name="readSlot">What slot n says; null when it could not be read from the storage.</param>
+    /// <returns>In the order of <paramref name="volumes"/>.</returns>
+    public static ImmutableArray<VolumeInfo> Join(Guid domain, IEnumerable<VolumeFacts> volumes, Func<int, SlotReading?> readSlot)
+    {
+        var parsed = volumes
+            .Where(facts => !SpecialVolumes.IsSpecial(facts.Name))
+            .Select(facts => (Facts: facts, Tags: VolumeTags.Parse(facts.Tags, out var wrong), Wrong: wrong))
+            .ToList();
+        var users = parsed.Where(entry => entry.Tags.Slot is not null).ToLookup(entry => entry.Tags.Slot!.Value, entry => entry.Facts.Name);
+        ImmutableArray<VolumeInfo> joined =
+        [
+            .. parsed.Select(entry =>
+            {
+                var reading = entry.Tags.Slot is { } slot ? readSlot(slot) : null;
+                return VolumeJoin.Join(domain, entry.Facts, entry.Tags, entry.Wrong, reading, users);
+            }),
+        ];
+        return WithChains(joined);
+    }
+
+    /// <summary>By their tags: a volume, its children, the rest of its image, their parents, and what shares their slots.</summary>
+    public static IReadOnlyList<VolumeFacts> Around(string name, IEnumerable<VolumeFacts> volumes)
+    {
+        var all = volumes.Where(facts => !SpecialVolumes.IsSpecial(facts.Name))
+            .Select(facts => (Facts: facts, Uuid: Uuid(facts.Name), Tags: VolumeTags.Parse(facts.Tags, out _))).ToList();
+        var (_, uuid, own) = all.Find(one => one.Facts.Name == name);
+        var byUuid = all.ToLookup(one => one.Uuid);
+        // One without tags may be anybody's child.
+        var near = all.FindAll(one => one.Uuid == uuid || one.Tags.Parent == uuid || one.Tags.Image == own.Image || one.Tags.Image is null);
+        var known = near.Select(one => one.Uuid).ToHashSet();
+        for (var at = 0; at < near.Count; at++)
+        {
+            near.AddRange(new[] { near[at].Tags.Parent, near[at].Tags.PartOf }.OfType<Guid>()
+                .Where(known.Add).SelectMany(other => byUuid[other]));
+        }
+        var slots = near.Select(one => one.Tags.Slot).ToHashSet();
+        return [.. all.Where(one => slots.Contains(one.Tags.Slot)).Select(one => one.Facts)];
+    }
+
+    /// <summary>Adds what can only be seen beside the other volumes.</summary>
+    public static ImmutableArray<VolumeInfo> WithChains(ImmutableArray<VolumeInfo> volumes) => [.. volumes.Select(WithChain(volumes))];
+
+
+    private static Func<VolumeInfo, VolumeInfo> WithChain(ImmutableArray<VolumeInfo> joined)
+    {
+        if (joined.All(volume => volume.Parent == Guid.Empty && volume.Tags.PartOf is null))
+        {
+            return volume => volume;
+        }
+
+        // Two LV names that differ only in case are one UUID; LVM allows them.
+        var byUuid = joined.Where(volume => volume.Uuid != Guid.Empty).DistinctBy(volume => volume.Uuid).ToDictionary(volume => volume.Uuid);
+        return volume =>
+            volume.Parent != Guid.Empty && ImageChain.Of(volume, byUuid.GetValueOrDefault) is ImageChain.Broken broken ? With(volume, broken.Kind, broken.Text)
+            : volume.Tags.PartOf is { } gone && !byUuid.ContainsKey(gone) ? With(
+                volume, VolumeProblemKind.HalfMerged,
+                $"a merge of volume {gone} into it was interrupted, and that volume has since been deleted: " +
+                $"this volume holds a mix of both. 'spm volume set {volume.Name} --legality legal' makes it usable as is")
+            : volume;
+    }
+
+    private static VolumeInfo With(VolumeInfo volume, VolumeProblemKind kind, string text) =>
+        volume with { Problems = new([.. volume.Problems, new VolumeProblem(kind, text)]) };
+
+    /// <summary>The slots that are taken, by whatever LV names them: also of those being created or removed.</summary>
+    public static IEnumerable<int> TakenSlots(IEnumerable<VolumeFacts> volumes) =>
+        volumes.Select(facts => VolumeTags.Parse(facts.Tags, out _).Slot).OfType<int>();
+
+    internal static Guid Uuid(string name) => Guid.TryParseExact(name, "D", out var uuid) ? uuid : Guid.Empty;
+}

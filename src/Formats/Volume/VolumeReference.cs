@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using OvirtSpm.Formats.Sizes;
+
+namespace OvirtSpm.Formats.Volume;
+
+/// <summary>What a name given by a person turned out to mean.</summary>
+public abstract record VolumeResolution
+{
+    private VolumeResolution()
+    {
+    }
+
+    public sealed record Found(VolumeInfo Volume) : VolumeResolution;
+
+    /// <param name="Text">For people: what was asked, and what to do.</param>
+    public sealed record Unknown(string Text) : VolumeResolution;
+
+    /// <param name="Volumes">Everything the name fits.</param>
+    /// <param name="Text">For people, with the list.</param>
+    public sealed record Ambiguous(ImmutableArray<VolumeInfo> Volumes, string Text) : VolumeResolution;
+}
+
+/// <summary>Finds a volume by its UUID, by a unique beginning of it, or by its disk's alias.</summary>
+public static class VolumeReference
+{
+    /// <summary>Shorter beginnings are refused: with one letter, which volume is meant changes with every volume that is created.</summary>
+    public const int ShortestPrefix = 4;
+
+    /// <summary>A shorter prefix may be a mistyped or missing alias, such as <c>db01</c>.</summary>
+    public const int SafePrefix = 8;
+
+    private const int ShownAtMost = 10;
+
+    /// <remarks>
+    /// A whole UUID comes first, then an exact alias, then a prefix of a UUID. If two volumes match equally well, the answer is
+    /// the list, never a guess: the command that follows may be <c>delete</c>.
+    /// </remarks>
+    public static VolumeResolution Resolve(string reference, IEnumerable<VolumeInfo> volumes)
+    {
+        reference = reference.Trim();
+        var all = volumes.ToImmutableArray();
+        if (reference.Length == 0)
+        {
+            return new VolumeResolution.Unknown("no volume was specified; give its uuid, a uuid prefix, or its alias");
+        }
+
+        if (Guid.TryParseExact(reference, "D", out var uuid) && all.FirstOrDefault(volume => volume.Uuid == uuid) is { } exact)
+        {
+            return new VolumeResolution.Found(exact);
+        }
+
+        var named = all.Where(volume => volume.Alias == reference).ToImmutableArray();
+        var candidates = named.IsEmpty ? [.. all.Where(volume => IsPrefix(reference, volume))] : named;
+        return candidates switch
+        {
+            [var only] => new VolumeResolution.Found(only),
+            [var one, var other] when (Heir(one, other) ?? Heir(other, one)) is { } heir && one.Alias == reference && other.Alias == reference => new VolumeResolution.Found(heir),
+            [] => new VolumeResolution.Unknown(
+                $"no volume has the uuid or alias '{Shown(reference)}', or a uuid that begins with it (at least {ShortestPrefix} characters); 'spm volume list' shows all volumes"),
+            _ => new VolumeResolution.Ambiguous(candidates,
+                $"'{Shown(reference)}' matches {candidates.Length} volumes; specify one by its uuid: {List(candidates)}"),
+        };
+    }
+
+    /// <summary>A name goes from one layer of a disk to the next by two writes. In between both have it.</summary>
+    private static VolumeInfo? Heir(VolumeInfo child, VolumeInfo parent) => child.Parent == parent.Uuid && child.Mark is not null ? child : null;
+
+    private static bool IsPrefix(string reference, VolumeInfo volume) =>
+        reference.Length >= ShortestPrefix && volume.Uuid != Guid.Empty && volume.Name.StartsWith(reference, StringComparison.OrdinalIgnoreCase);
+
+    private static string List(ImmutableArray<VolumeInfo> volumes) =>
+        string.Join(", ", volumes.Take(ShownAtMost).Select(Tell))
+        + (volumes.Length > ShownAtMost ? $" and {volumes.Length - ShownAtMost} more" : "");
+
+    /// <summary>With what people know it by: of two that have one name, the uuid says nothing to them.</summary>
+    private static string Tell(VolumeInfo volume) => volume.Slot is not { } slot ? volume.Name
+        : $"{volume.Name} ({(slot.Alias is { } alias ? $"'{alias}', " : "")}{SizeText.Format(slot.CapacityBytes)}{Made(slot.CreatedUnixSeconds)})";
+
+    private static string Made(long unixSeconds) => unixSeconds > 0 && unixSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+        ? string.Create(CultureInfo.InvariantCulture, $", created {DateTimeOffset.FromUnixTimeSeconds(unixSeconds):yyyy-MM-dd HH:mm} UTC") : "";
+
+    private static string Shown(string reference) => reference.Length <= 80 ? reference : reference[..80] + "…";
+}

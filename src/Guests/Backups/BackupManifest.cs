@@ -1,0 +1,91 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Guests.Backups;
+
+/// <summary>What <c>NAME.json</c> says of the <c>NAME.qcow2</c> beside it. It is written last: without it there is no backup.</summary>
+/// <param name="Id">Of this backup.</param>
+/// <param name="Base">Id of the backup over which it is laid; null for a full one.</param>
+/// <param name="Image">The same for all backups of one disk.</param>
+/// <param name="Sha256">Of the qcow2 file.</param>
+sealed record BackupManifest(int Version, string Id, string Checkpoint, string? Base, string? Since, string Image, string? Alias, long SizeBytes, DateTimeOffset Taken, string Sha256)
+{
+    public const int Current = 1;
+
+    const int LongestBytes = 64 << 10;
+
+    public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
+
+    public static async Task<string> HashAsync(string path, CancellationToken stop)
+    {
+        await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, 1 << 20);
+        return Convert.ToHexStringLower(await SHA256.HashDataAsync(file, stop));
+    }
+
+    /// <summary>Whether a manifest beside the file says that this very file is an increment.</summary>
+    public static async Task<bool> IsIncrementAsync(string path, IImageArea file, CancellationToken stop)
+    {
+        try
+        {
+            return File.Exists(PathOf(path)) && Read(PathOf(path)) is { Base: not null } manifest
+                && await manifest.DescribesAsync(file, stop);
+        }
+        catch (Refusal)
+        {
+            // Another program's JSON.
+            return false;
+        }
+    }
+
+    /// <summary>Whether the file is as it was written, apart from a backing file that was named in an increment to look at it.</summary>
+    public async Task<bool> DescribesAsync(IImageArea file, CancellationToken stop)
+    {
+        Qcow2Extensions? rewritten;
+        try
+        {
+            rewritten = Base is null ? null : (await Qcow2Image.OpenAsync(file)).Extensions;
+        }
+        catch (Qcow2Refused)
+        {
+            return false;
+        }
+        var buffer = new byte[1 << 20];
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        for (var at = 0L; at < file.SizeBytes; at += buffer.Length)
+        {
+            stop.ThrowIfCancellationRequested();
+            var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, file.SizeBytes - at));
+            await file.ReadAsync(at, piece);
+            if (at == 0 && rewritten is not null)
+            {
+                Qcow2Writer.RestoreHeader(buffer.AsSpan(0, Qcow2Writer.ClusterBytes), rewritten.IsIncrement);
+            }
+            hash.AppendData(piece.Span);
+        }
+        return Convert.ToHexStringLower(hash.GetHashAndReset()) == Sha256;
+    }
+
+    /// <summary>The files of a backup folder that match a pattern, without the <c>._NAME</c> that macOS puts beside each.</summary>
+    public static IEnumerable<string> FilesIn(string folder, string pattern) =>
+        Directory.GetFiles(folder, pattern).Where(file => !Path.GetFileName(file).StartsWith("._", StringComparison.Ordinal));
+
+    /// <exception cref="Refusal">It is none.</exception>
+    public static BackupManifest Read(string path)
+    {
+        try
+        {
+            return new FileInfo(path).Length <= LongestBytes
+                && JsonSerializer.Deserialize<BackupManifest>(File.ReadAllText(path), WireJson.Options) is { Version: Current, Id: not null, Image: not null, Sha256: not null } read
+                ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
+        }
+        catch (JsonException damaged)
+        {
+            throw Refusal.Damaged($"{path} is not a valid backup manifest: {damaged.Message}");
+        }
+    }
+
+    public void Write(string path) => FileReplacement.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, WireJson.Options), FileReplacement.Readable, replace: false);
+}

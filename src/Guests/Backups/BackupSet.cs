@@ -1,0 +1,52 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Guests.Backups;
+
+/// <summary>Finds the files of one disk in the backups that a person names, and proves that each continues the one before.</summary>
+static class BackupSet
+{
+    /// <param name="places">Directories or files, the full backup first.</param>
+    /// <param name="disk">Its alias or its image's uuid, where the first directory has several.</param>
+    public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(
+        IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+    {
+        List<(string File, BackupManifest Manifest)> set = [];
+        foreach (var place in places)
+        {
+            var before = set.Count > 0 ? set[^1].Manifest : null;
+            var next = Choose(place, one => before is not null ? one.Image == before.Image : disk is null || one.Alias == disk || one.Image == disk);
+            if (next.Manifest.Base != before?.Id)
+            {
+                throw Refusal.Invalid(next.Manifest.Base is null ? $"{place} is a full backup: it must come first in the list."
+                    : $"{place} contains the changes since checkpoint '{next.Manifest.Since}'. "
+                        + "List the backup that created that checkpoint directly before it.");
+            }
+            set.Add(next);
+        }
+        foreach (var (file, manifest) in set)
+        {
+            using var content = open(file);
+            if (!await manifest.DescribesAsync(content, stop))
+            {
+                throw Refusal.Damaged($"{file} has changed since the backup was written: checksum mismatch. Nothing was restored.");
+            }
+        }
+        return set;
+    }
+
+    static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> isMeant)
+    {
+        var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
+        var found = files.Where(file => File.Exists(BackupManifest.PathOf(file))).Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
+        var names = string.Join(", ", found.Select(one => $"'{one.Manifest.Alias ?? one.Manifest.Image}'").Order(StringComparer.Ordinal));
+        return found.FindAll(one => isMeant(one.Manifest)) switch
+        {
+            [var only] => only,
+            [] when found is [] => throw Refusal.NotFound(
+                $"no complete backup found at {place}. 'spm volume backup --to DIR' writes each backup to DIR/CHECKPOINT."),
+            [] => throw Refusal.NotFound($"{place} has no backup of that disk, only of {names}."),
+            _ => throw Refusal.Invalid($"{place} has backups of several disks: {names}. Select one with --disk, or specify its file."),
+        };
+    }
+}

@@ -1,0 +1,358 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Monitor;
+using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.Monitor.Watermark;
+
+namespace OvirtSpm.Guests;
+
+/// <summary>The guests this node watches: one loop each.</summary>
+sealed class GuestService(
+    Func<string, IQmpTransport> transport, Func<string, VolumeKey?> volumeOfSocket, IExtendRequests requests, IStorageProbe storage, GrowthPolicy policy,
+    TimeProvider clock, MonitorInstruments instruments, ILogger log)
+{
+    /// <summary>QEMU answers within milliseconds; one that is not there yet is watched all the same.</summary>
+    static readonly TimeSpan FirstLook = TimeSpan.FromSeconds(1);
+
+    /// <summary>A threshold that no write passes.</summary>
+    const long Never = long.MaxValue / 2;
+
+    /// <summary>As for a file name. Percent-encoded, it still fits into a request line.</summary>
+    const int LongestName = 255;
+
+    readonly ConcurrentDictionary<string, Watched> guests = [];
+    List<WatchGuestRequest>? kept;
+
+    /// <summary>Where it is kept who is watched, so that a node that starts again goes on; null where it is not.</summary>
+    public IWatchedGuests? Roll { get; init; }
+
+    /// <summary>For volumes that grow without being asked for: what one takes by now. Null where the SPM gives the space.</summary>
+    public Func<Guid, long>? GrowsAlone { get; init; }
+
+    /// <summary>Told of guests that stop for want of their storage, and go on.</summary>
+    public IPoolHistory History { get; init; } = NoHistory.Instance;
+
+    public IReadOnlyList<GuestReply> Guests() => [.. guests.Values.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)];
+
+    /// <summary>For whoever gives them orders.</summary>
+    public IReadOnlyList<(WatchGuestRequest Asked, GuestWatch Watch)> Watches()
+    {
+        lock (guests)
+        {
+            return [.. Kept().Join(guests.Values, asked => asked.Name, guest => guest.Name, (asked, guest) => (asked, guest.Watch))];
+        }
+    }
+
+    /// <summary>Those that stand because I/O on a disk of this pool failed.</summary>
+    public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.StandsOnError).Select(guest => guest.Describe());
+
+    /// <summary>Begins to watch a guest; asking again changes what becomes of it after a storage error.</summary>
+    public GuestReply Watch(WatchGuestRequest request)
+    {
+        Watched guest;
+        lock (guests)
+        {
+            (guest, var begun) = Begin(request);
+            Kept().RemoveAll(other => other.Name == begun.Name);
+            Kept().Add(begun);
+            Write();
+        }
+        return guest.Describe();
+    }
+
+    /// <summary>As <see cref="Watch"/>, but answers when the guest's disks were seen: whoever asks at the wrong host learns it at once.</summary>
+    public async Task<GuestReply> WatchAsync(WatchGuestRequest request)
+    {
+        var begun = Watch(request);
+        if (!guests.TryGetValue(begun.Name, out var guest))
+        {
+            return begun;
+        }
+        await Task.WhenAny(guest.Seen, Task.Delay(FirstLook, clock));
+        if (guest.Watch.State.Detail == GuestWatch.NoGuest)
+        {
+            await ForgetAsync(begun.Name);
+            throw Refusal.Invalid($"{request.Qmp}: {GuestWatch.NoGuest}. Specify the socket of the QEMU that runs the guest.");
+        }
+        return guest.Describe();
+    }
+
+    /// <summary>Goes on with the guests that an earlier life of this node watched.</summary>
+    public void Restore()
+    {
+        lock (guests)
+        {
+            foreach (var guest in Kept())
+            {
+                try
+                {
+                    Begin(guest);
+                    log.Say($"guest '{guest.Name}' is watched again");
+                }
+                catch (Refusal refusal)
+                {
+                    // Named anew meanwhile, or written by another version.
+                    log.Warn($"cannot resume watching guest '{guest.Name}': {refusal.Message}");
+                }
+            }
+        }
+    }
+
+    public async Task ForgetAsync(string name)
+    {
+        Watched? guest;
+        lock (guests)
+        {
+            // One that an earlier life watched, and this one not yet, is forgotten, too.
+            if (!guests.TryRemove(name, out guest) & Kept().RemoveAll(other => other.Name == name) == 0)
+            {
+                throw Refusal.NotFound($"guest '{name}' is not watched by this node.");
+            }
+            Write();
+        }
+        await (guest?.StopAsync() ?? Task.CompletedTask);
+    }
+
+    public async Task StopAsync()
+    {
+        foreach (var name in guests.Keys)
+        {
+            if (guests.TryRemove(name, out var guest))
+            {
+                await guest.StopAsync();
+            }
+        }
+    }
+
+    /// <summary>A volume became larger by another way (a held write, a person): the watch moves its threshold.</summary>
+    public void Grew(VolumeKey volume, long allocatedBytes)
+    {
+        foreach (var guest in guests.Values)
+        {
+            guest.Watch.VolumeGrew(volume, allocatedBytes);
+        }
+    }
+
+    /// <summary>The connected guests that have a volume as their disk.</summary>
+    public IReadOnlyList<string> NamesWith(Guid volume) =>
+        [.. guests.Values.Where(guest => guest.Watch.State.Connected && guest.Disk(volume) is { Phase: not DiskPhase.Lost }).Select(guest => guest.Name).Order(StringComparer.Ordinal)];
+
+    /// <summary>How a volume grows, by what its guest was seen to do; null when none is watched here that has it.</summary>
+    public GrowthReply? GrowthOf(Guid volume) => guests.Values.Select(guest => guest.Disk(volume)).OfType<DiskState>().FirstOrDefault() is { } disk ? Weigh(disk) : null;
+
+    /// <summary>Null where nobody reckons it.</summary>
+    GrowthReply? Weigh(DiskState disk)
+    {
+        if (GrowsAlone is not null)
+        {
+            return null;
+        }
+        var weighed = policy.Weigh(disk.BytesPerSecond, disk.ExtendLatency);
+        return new GrowthReply(
+            weighed.BytesPerSecond, weighed.Latency.TotalSeconds, weighed.Factor, weighed.AwaitedBytes, weighed.MinimumWatermarkBytes, weighed.WatermarkBytes,
+            weighed.Span.TotalSeconds, weighed.LastingBytes, weighed.MinimumChunkBytes, weighed.MaximumChunkBytes, weighed.ChunkBytes,
+            weighed.IsMeasured ? "measured: highest write from QEMU's threshold events and polling, "
+                + $"slowest of the last {disk.Extends} extends"
+                : "not measured yet: the minimum");
+    }
+
+    /// <summary>Under the lock of the guests: two askers at once would start two loops, and one of them would never be stopped.</summary>
+    /// <returns>And what to ask for to have it watched so.</returns>
+    (Watched Guest, WatchGuestRequest Begun) Begin(WatchGuestRequest request)
+    {
+        if (string.IsNullOrWhiteSpace(request.Qmp) || !Path.IsPathRooted(request.Qmp))
+        {
+            throw Refusal.Invalid($"'{request.Qmp}' is not the path of a QMP socket: "
+                + "specify the absolute path that QEMU was started with (-qmp unix:PATH,server=on,wait=off).");
+        }
+        var name = request.Name is { Length: > 0 } given ? given : Path.GetFileNameWithoutExtension(request.Qmp);
+        if (name.Length == 0 || name.Contains('/') || name.Any(char.IsControl) || name is "." or "..")
+        {
+            // It is a part of the address by which the guest is forgotten.
+            throw Refusal.Invalid($"'{name}' is not a valid guest name: it must not contain '/' or control characters (--name).");
+        }
+        if (name.Length > LongestName)
+        {
+            throw Refusal.Invalid($"a guest name is limited to {LongestName} characters, and this one has {name.Length}. Specify --name.");
+        }
+        if (guests.TryGetValue(name, out var known) && known.Qmp != request.Qmp)
+        {
+            throw Refusal.Conflict($"a guest '{name}' is already watched at {known.Qmp}. "
+                + (known.Watch.State.Connected ? "Choose another name for this one."
+                    : $"It is not connected: 'spm guest forget {name}' frees the name."));
+        }
+        if (request.Agent is { } agent && !Path.IsPathRooted(agent))
+        {
+            throw Refusal.Invalid($"'{agent}' is not the absolute path of the guest agent's socket.");
+        }
+        var pauses = ResumeBehaviors.Policy(request, Before(name, request.Qmp));
+        var guest = guests.GetOrAdd(name, _ => Start(name, request.Qmp, pauses));
+        known?.Watch.Use(pauses);
+        return (guest, ResumeBehaviors.Request(request.Qmp, name, pauses) with { Agent = request.Agent ?? Kept().Find(other => other.Name == name)?.Agent });
+    }
+
+    /// <summary>What was asked for last: a guest's loop may not have got to it yet, and one of an earlier life may have no loop yet.</summary>
+    PausePolicy? Before(string name, string qmp)
+    {
+        try
+        {
+            return Kept().FirstOrDefault(guest => guest.Name == name && guest.Qmp == qmp) is { } asked ? ResumeBehaviors.Policy(asked, null) : null;
+        }
+        catch (Refusal)
+        {
+            // Written by another version.
+            return null;
+        }
+    }
+
+    /// <summary>Under the lock of the guests. Read once: a file that cannot be read later must not take those along that it still names.</summary>
+    List<WatchGuestRequest> Kept()
+    {
+        if (kept is null)
+        {
+            kept = [];
+            try
+            {
+                kept.AddRange(Roll?.Read() ?? []);
+            }
+            catch (IOException failed)
+            {
+                log.Warn($"the list of watched guests cannot be read; watch each guest again: {failed.Message}");
+            }
+        }
+        return kept;
+    }
+
+    void Write()
+    {
+        try
+        {
+            Roll?.Write(Kept());
+        }
+        catch (IOException failed)
+        {
+            log.Warn($"the list of watched guests will not survive a restart of the node: {failed.Message}");
+        }
+    }
+
+    Watched Start(string name, string qmp, PausePolicy pauses)
+    {
+        var watch = new GuestWatch(
+            transport(qmp), node => (node.NbdSocketPath ?? node.DevicePath ?? node.FilePath) is { } path ? volumeOfSocket(path) : null, requests, storage, Decide, clock, instruments,
+            GuestWatchOptions.Default with { Pauses = pauses });
+        watch.Changed += new GuestPauses(name, clock, History).Saw;
+        return new Watched(name, qmp, watch, Weigh, GrowsAlone, log);
+    }
+
+    GrowthDecision Decide(GrowthInput input)
+    {
+        if (GrowsAlone is not null)
+        {
+            // Only a guest that stands for want of space asks, for any: what it gets is the leave to go on.
+            return new GrowthDecision(input.AllocatedBytes + 1, Never);
+        }
+        // The threshold belongs to the size of now; the target is what is asked for once it is passed.
+        var step = policy.Next(input.AllocatedBytes, input.MaximumBytes, input.BytesPerSecond, input.ExtendLatency, input.HighestWrittenBytes);
+        return new GrowthDecision(
+            step.TargetBytes, policy.ThresholdBytes(input.AllocatedBytes, input.MaximumBytes, input.BytesPerSecond, input.ExtendLatency));
+    }
+
+    sealed class Watched
+    {
+        /// <summary>More than the longest measurement asks for; the histogram keeps the rest.</summary>
+        const int LatenciesKept = 4096;
+
+        const string NoDiskHere =
+            "this node serves none of the disks that it writes to, so none is extended; watch it from the node on its own host";
+
+        readonly CancellationTokenSource stop = new();
+        readonly Dictionary<VolumeKey, (long Extends, List<double> Milliseconds)> history = [];
+        readonly Lock guard = new();
+        readonly Task running;
+        readonly Func<DiskState, GrowthReply?> weigh;
+        readonly Func<Guid, long>? growsAlone;
+        readonly ILogger log;
+        readonly TaskCompletionSource seen = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        bool stood;
+
+        public Watched(string name, string qmp, GuestWatch watch, Func<DiskState, GrowthReply?> weigh, Func<Guid, long>? growsAlone, ILogger log)
+        {
+            (Name, Qmp, Watch, this.weigh, this.growsAlone, this.log) = (name, qmp, watch, weigh, growsAlone, log);
+            watch.Changed += Remember;
+            running = watch.RunAsync(stop.Token);
+        }
+
+        public string Name { get; }
+
+        public string Qmp { get; }
+
+        public GuestWatch Watch { get; }
+
+        /// <summary>Completes when its disks were read for the first time.</summary>
+        public Task Seen => seen.Task;
+
+        public async Task StopAsync()
+        {
+            stop.Cancel();
+            await running;
+            stop.Dispose();
+        }
+
+        public GuestReply Describe()
+        {
+            var state = Watch.State;
+            lock (guard)
+            {
+                return new GuestReply(
+                    Name, Qmp, state.Connected ? state.RunStatus : "not connected",
+                    // While its monitor answers, a lost disk is one that the guest does not have any more.
+                    [.. state.Disks.Where(disk => !state.Connected || disk.Phase != DiskPhase.Lost).Select(Describe)],
+                    state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null, state.StandsOnError, ResumeBehaviors.Name(state.Policy.Behavior),
+                    state.Policy.Behavior is ResumeBehavior.Kill ? state.Policy.KillAfter.TotalSeconds : null);
+            }
+        }
+
+        public DiskState? Disk(Guid volume) => Watch.State.Disks.FirstOrDefault(disk => disk.Volume.Volume == volume);
+
+        GuestDiskReply Describe(DiskState disk) => new(
+            disk.Volume.Volume.ToString(), disk.PausedForSpace ? "paused" : disk.Failed ? "failed" : disk.Phase.ToString().ToLowerInvariant(),
+            growsAlone?.Invoke(disk.Volume.Volume) ?? disk.AllocatedBytes, disk.HighestWrittenBytes, disk.ThresholdBytes is Never ? null : disk.ThresholdBytes, (int)disk.Extends, disk.LastLatency?.TotalMilliseconds,
+            disk.Detail.Length > 0 ? disk.Detail : null, history.TryGetValue(disk.Volume, out var seen) ? [.. seen.Milliseconds] : [], weigh(disk));
+
+        /// <summary>Called from the loop after every change: each extend is seen once.</summary>
+        void Remember(GuestState state)
+        {
+            if (state.Connected || state.Detail == GuestWatch.NoGuest)
+            {
+                seen.TrySetResult();
+            }
+            lock (guard)
+            {
+                if (state.StandsOnError != stood)
+                {
+                    stood = state.StandsOnError;
+                    log.Tell(stood ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' " + (stood
+                        ? $"is paused on a storage error; its resume behavior is {ResumeBehaviors.Name(state.Policy.Behavior)}"
+                        : state.Connected ? $"is no longer paused on a storage error: {state.RunStatus}" : state.Detail));
+                }
+                foreach (var disk in state.Disks.Where(disk => disk.LastLatency is not null))
+                {
+                    var seen = history.GetValueOrDefault(disk.Volume, (0, []));
+                    if (disk.Extends > seen.Extends)
+                    {
+                        if (seen.Milliseconds.Count == LatenciesKept)
+                        {
+                            seen.Milliseconds.RemoveAt(0);
+                        }
+                        seen.Milliseconds.Add(disk.LastLatency!.Value.TotalMilliseconds);
+                        history[disk.Volume] = (disk.Extends, seen.Milliseconds);
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,195 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>Work in which a block job copies a disk, and the guest then goes on with the copy.</summary>
+/// <remarks>
+/// G2: source and target are equal only while the guest's writes wait. That is so in the job's state "pending", and not in "ready".
+/// libvirt's jobs pass that state at once, so its guests are paused until the job has nothing left, the verdict is written, and it has switched.
+/// </remarks>
+abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
+{
+    static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(50), Fast = TimeSpan.FromMilliseconds(1), ResumeAfter = TimeSpan.FromMilliseconds(500);
+
+    bool isCompleting;
+    long? writesWaitSince;
+
+    protected abstract bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked);
+
+    /// <summary>The target is whole and flushed.</summary>
+    protected virtual Task DecideAsync() => Host.DecideAsync(Work, true);
+
+    /// <summary>For a target that no watch makes grow.</summary>
+    protected virtual Task MakeRoomAsync() => Task.CompletedTask;
+
+    /// <summary>Until the task's job is gone.</summary>
+    protected async Task FollowAsync(LiveGuest guest, VolumeInfo marked)
+    {
+        var control = await guest.ControlAsync();
+        while ((await guest.Orders.JobsAsync()).FirstOrDefault(job => job.Id.StartsWith(Work.Note.Job ?? Work.Name, StringComparison.Ordinal)) is { } job)
+        {
+            Work.Progress = job.TotalBytes > 0 ? 0.99 * job.DoneBytes / job.TotalBytes : 0;
+            await Host.PauseAsync(await StepAsync(guest, control, job, marked));
+        }
+        if (Work.Note.Qmp.Length == 0 && await guest.Orders.JobsAsync() is [var unknown, ..])
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is running the job '{unknown.Id}', which may belong to this task. Cancel it.");
+        }
+    }
+
+    /// <summary>The job is gone: the verdict follows what the guest uses.</summary>
+    protected async Task AgreeAsync(LiveGuest guest, VolumeInfo marked, bool hasSwitched)
+    {
+        if (!hasSwitched)
+        {
+            await RetractAsync(guest);
+            if (Work.GivesUp && Work.Note.Ending == LiveEnding.Settled)
+            {
+                Work.Remember(Work.Note with { Ending = LiveEnding.GivenUp });
+            }
+        }
+        else if (!await Host.IsDecidedAsync(Work))
+        {
+            await guest.Orders.FlushAsync(TargetOf(guest, await guest.GraphAsync(), marked).Node);
+            await DecideAsync();
+        }
+        await ContinueAsync(guest);
+    }
+
+    protected async Task ContinueAsync(LiveGuest guest)
+    {
+        if (Work.Note.MustContinue && await guest.Orders.RunStatusAsync() == "paused")
+        {
+            await (await guest.ControlAsync()).SetRunningAsync(true);
+            TellPause();
+        }
+        Work.Remember(Work.Note with { MustContinue = false });
+    }
+
+    /// <returns>When to look again.</returns>
+    async Task<TimeSpan> StepAsync(LiveGuest guest, IGuestControl control, BlockJob job, VolumeInfo marked)
+    {
+        switch (job.Status)
+        {
+            case "concluded" when control.WaitsForVerdict:
+                if (job.Error is { } error && !Work.IsCancelled)
+                {
+                    Work.Failure = Refusal.Unavailable($"QEMU's job failed: {error}.");
+                }
+                await guest.Orders.RunAsync("job-dismiss", new { job.Id });
+                return TimeSpan.Zero;
+            case "pending" when control.WaitsForVerdict:
+                await SwitchAsync(guest, control, job, marked);
+                return TimeSpan.Zero;
+            case "concluded" or "pending" or "waiting" or "aborting":
+                return Fast;
+            case var _ when Work.GivesUp:
+                await RetractAsync(guest);
+                await control.CancelAsync(job);
+                return Slow;
+            case "paused" or "standby" when job.IoStatus != "ok":
+                Work.Waits(job.IoStatus == "nospace"
+                    ? "the copy is out of space. The guest keeps running. Free up space in the pool, or cancel the task."
+                    : "the copy hit a read or write error and is being retried.");
+                await MakeRoomAsync();
+                guest.Watch.LookNow();
+                await Host.PauseAsync(ResumeAfter);
+                await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
+                return ResumeAfter;
+            case "ready" when isCompleting:
+                writesWaitSince = Host.Clock.GetTimestamp();
+                return Fast;
+            case "ready":
+                Work.Waits(Host.WhyNoSwitch([marked.Uuid, marked.Parent]));
+                return Work.Told.Waits is null ? await CompleteAsync(guest, control, job, marked) : Slow;
+            default:
+                Work.Waits(null);
+                return Slow;
+        }
+    }
+
+    async Task<TimeSpan> CompleteAsync(LiveGuest guest, IGuestControl control, BlockJob job, VolumeInfo marked)
+    {
+        var graph = await guest.GraphAsync();
+        await Checkpoints.HandOverAsync(guest.Orders, graph.Images.First(image => guest.VolumeOf(image) == marked.Uuid), TargetOf(guest, graph, marked));
+        // The rest is copied while the guest waits.
+        await guest.Orders.TryAsync("block-job-set-speed", new { Device = job.Id, Speed = 0 });
+        writesWaitSince = Host.Clock.GetTimestamp();
+        if (!control.WaitsForVerdict)
+        {
+            Work.Keep(Work.Note with { MustContinue = Work.Note.MustContinue || await guest.Orders.RunStatusAsync() == "running" });
+            await control.SetRunningAsync(false);
+            if (!await CatchUpAsync(guest, job, TargetOf(guest, graph, marked)) || !await ConfirmAsync(guest, marked))
+            {
+                return Fast;
+            }
+        }
+        try
+        {
+            await control.CompleteAsync(job);
+            isCompleting = true;
+        }
+        catch (Refusal refused)
+        {
+            Work.Failure = refused;
+        }
+        return Fast;
+    }
+
+    /// <summary>Of a paused guest's job: it has nothing left, before and after a flush that waits for its writes.</summary>
+    /// <returns>False: it is not ready any more.</returns>
+    async Task<bool> CatchUpAsync(LiveGuest guest, BlockJob job, OpenImage target)
+    {
+        for (var idle = 0; idle < 2; await Host.PauseAsync(Fast))
+        {
+            if (idle == 1)
+            {
+                await guest.Orders.FlushAsync(target.Node);
+            }
+            var left = (await guest.GraphAsync()).UncopiedBytes;
+            if ((await guest.Orders.JobsAsync()).FirstOrDefault(one => one.Id == job.Id) is not { Status: "ready" or "standby" } now || Work.GivesUp || await guest.Orders.RunStatusAsync() == "running")
+            {
+                return false;
+            }
+            idle = left == 0 && now is { IsBusy: false, Status: "ready" } && now.DoneBytes == now.TotalBytes ? idle + 1 : 0;
+        }
+        return true;
+    }
+
+    /// <returns>The verdict is written.</returns>
+    async Task<bool> ConfirmAsync(LiveGuest guest, VolumeInfo marked)
+    {
+        try
+        {
+            await guest.Orders.FlushAsync(TargetOf(guest, await guest.GraphAsync(), marked).Node);
+            await DecideAsync();
+            return true;
+        }
+        catch (Exception refused) when (refused is QmpCommandException or Refusal)
+        {
+            Work.Failure = Refusal.Unavailable($"the copy cannot be confirmed: {refused.Message.TrimEnd('.')}.");
+            return false;
+        }
+    }
+
+    async Task SwitchAsync(LiveGuest guest, IGuestControl control, BlockJob job, VolumeInfo marked)
+    {
+        if (Work.GivesUp || !await ConfirmAsync(guest, marked))
+        {
+            // A verdict whose write failed may be there all the same.
+            await Host.DecideAsync(Work, false);
+            await control.CancelAsync(job);
+            return;
+        }
+        await guest.Orders.TryAsync("job-finalize", new { job.Id });
+        TellPause();
+    }
+
+    OpenImage TargetOf(LiveGuest guest, BlockGraph graph, VolumeInfo marked) => graph.Images.FirstOrDefault(image => IsTarget(guest, image, marked))
+        ?? throw Refusal.Conflict($"the target of the copy is no longer active for guest '{guest.Name}'.");
+
+    void TellPause() => Work.Told = Work.Told with { PauseMilliseconds = writesWaitSince is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+}

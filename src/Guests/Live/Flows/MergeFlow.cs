@@ -1,0 +1,123 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>Makes one volume of two: the upper is committed into the lower, or the lower is pulled into the upper.</summary>
+sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
+{
+    public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        var (merge, disk) = ((GuestWork.Merge)asked, disks[0]);
+        RefuseExclusive(disks);
+        var depth = disk.Volumes.TakeWhile(volume => volume.Uuid != Work.Note.Disks[0]).Count();
+        var upper = ImageWork.Expect(disk.Volumes[depth], merge.ExpectedGeneration);
+        if (!merge.Pull && disk.Chain.Images.ElementAtOrDefault(depth + 1) is { } lower && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(Checkpoints.IsBroken))
+        {
+            // For a snapshot, and for a merge that has begun, the direction makes no difference to the user.
+            merge = merge.SnapshotName is not null || disk.Volumes[depth + 1].Tags.PartOf is not null
+                ? merge with { Pull = true }
+                : throw Refusal.Conflict(
+                    $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in "
+                    + "it. Use --pull, or merge while no guest is running.");
+        }
+        Work.Keep(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
+        await Host.AskSpmAsync(Work, new LiveStep.Join(upper.Uuid, merge.Pull, DeletesSnapshot: merge.SnapshotName is not null));
+
+        // Behind the mark nobody begins to use them.
+        var target = disk.Volumes[merge.Pull ? depth : depth + 1];
+        var readers = SnapshotList.Above(target, await Host.Volumes.ReadAsync()).Prepend(target).Select(volume => volume.Uuid).Intersect(await Host.Volumes.DisksAsync());
+        if (readers.Except([disk.Top.Uuid]).ToList() is [var reader, ..])
+        {
+            throw Refusal.Conflict(
+                $"volume {reader} is active separately on this host and would be affected by the merge; deactivate it first.");
+        }
+        // A commit writes the header of the volume above, too.
+        foreach (var written in new[] { target, merge.Pull || depth == 0 ? disk.Top : disk.Volumes[depth - 1] }.Where(volume => volume != disk.Top))
+        {
+            await Host.Volumes.TurnAsync(written.Uuid, LayerUse.Target);
+        }
+        var control = await guest.ControlAsync();
+        await Host.AwaitCalmAsync([disk.Top.Uuid]);
+        Work.Keep(Work.Note with { Ending = LiveEnding.Settled });
+        try
+        {
+            await (merge.Pull ? control.PullAsync(Work, disk, depth, merge.BytesPerSecond) : control.CommitAsync(Work, disk, depth, merge.BytesPerSecond));
+        }
+        catch (QmpCommandException)
+        {
+            Work.Remember(Work.Note with { Ending = LiveEnding.Untouched });
+            throw;
+        }
+        Work.Remember(Work.Note with { HasStarted = true });
+        guest.Watch.LookNow();
+    }
+
+    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    {
+        if (pool.Marked is not [var upper])
+        {
+            return;
+        }
+        await FollowAsync(guest, upper);
+        var pulls = upper.Mark!.Kind == LiveKind.Pull;
+        var (stays, goes) = pulls ? (upper.Uuid, Guid.Parse(upper.Mark.Text)) : (upper.Parent, upper.Uuid);
+        var graph = await guest.GraphAsync();
+        var chain = (pulls ? null : guest.ChainWith(graph, goes)) ?? guest.ChainWith(graph, stays);
+        if (chain is not null && chain.Images.Any(image => guest.VolumeOf(image) is null))
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' has an image in its chain that is not active on this host. Stop the guest.");
+        }
+        // Of a disk that was unplugged the verdict stands.
+        var hasSwitched = chain is null ? await Host.IsDecidedAsync(Work) : guest.ImageIn(chain, goes) is null;
+        if (!hasSwitched && Work.Note.HasStarted && !Work.IsCancelled)
+        {
+            Work.Failure = Refusal.Unavailable("QEMU's job stopped before the merge was complete.");
+        }
+        await AgreeAsync(guest, upper, hasSwitched);
+        if (hasSwitched)
+        {
+            await guest.DropAsync(goes);
+            await Host.Volumes.CloseAsync(goes, pulls ? upper.Uuid : null);
+        }
+        else if (!pulls && Work.Note.Ending != LiveEnding.Untouched)
+        {
+            TellHalfMerged(Work.GivesUp ? "Repeat the command to finish the merge." : "The merge resumes automatically.");
+        }
+        if (Work.Note.Job is not null && chain is not null)
+        {
+            await NameParentsAsync(guest, chain);
+        }
+        foreach (var volume in LiveMarks.Involved(upper, pool.All).Where(volume => Host.Find(volume.Uuid) is { ReadOnly: false }))
+        {
+            await Host.Volumes.TurnAsync(volume.Uuid, SnapshotList.Above(volume, pool.All).All(above => hasSwitched && above.Uuid == goes) ? LayerUse.Top : LayerUse.Below);
+        }
+    }
+
+    public override Task AbandonAsync(PoolLook pool)
+    {
+        if (!Work.Note.IsDone && pool.Marked is [{ Mark.Kind: LiveKind.Commit }])
+        {
+            TellHalfMerged("The merge resumes when a watched guest uses the disk again, or when you repeat the command.");
+        }
+        return Task.CompletedTask;
+    }
+
+    protected override bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked) => guest.VolumeOf(image) == (marked.Mark!.Kind == LiveKind.Pull ? marked.Uuid : marked.Parent);
+
+    /// <summary>libvirt writes a path of this host into headers; oVirt believes only uuids.</summary>
+    async Task NameParentsAsync(LiveGuest guest, OpenChain chain)
+    {
+        foreach (var (image, below) in chain.Images.Zip(chain.Images.Skip(1)).Where(pair => guest.VolumeOf(pair.First) is { } volume && Host.Find(volume) is { ReadOnly: false }))
+        {
+            await guest.Orders.TryAsync("change-backing-file", new { Device = chain.Root, ImageNodeName = image.Node, BackingFile = $"{guest.VolumeOf(below)}" });
+        }
+    }
+
+    void TellHalfMerged(string next) => Work.Told = Work.Told with { Remark =
+        $"The disk is intact, and its snapshot is partially merged. {next}" };
+}

@@ -1,0 +1,242 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>G4, at the host that a guest comes to: waits for the migration, has the other host deactivate the disks, and only then writes them.</summary>
+sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
+{
+    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10), SourceInterval = TimeSpan.FromMilliseconds(500);
+
+    long? arrivedAt;
+
+    IReadOnlyList<Guid> Disks => Work.Note.Disks;
+
+    List<Guid> Waiting => [.. Disks.Where(disk => Host.Find(disk) is not { ReadOnly: false })];
+
+    /// <summary>A QEMU that opens its images for writing answers nobody while that write is held.</summary>
+    bool HoldsWrites => Waiting.Exists(disk => Host.Find(disk) is { HeldWrites: > 0 });
+
+    public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        if (((GuestWork.Migrate)asked).Via is not { } via)
+        {
+            if (await guest.Orders.RunStatusAsync() is not "inmigrate" and var status && (status == "postmigrate" || (await guest.Orders.MigrationAsync()).Status != "completed"))
+            {
+                throw Refusal.Conflict($"guest '{guest.Name}' is not the target of a migration: its QEMU is {status}.");
+            }
+            Work.Keep(Work.Note with { IsForeign = true });
+            return;
+        }
+        // Other schemes make QEMU run programs and write files.
+        if (!via.StartsWith("tcp:", StringComparison.Ordinal))
+        {
+            throw Refusal.Invalid($"'{via}' is not a migration address: tcp:HOST:PORT is expected.");
+        }
+        if (await guest.Orders.RunStatusAsync() != "inmigrate")
+        {
+            throw Refusal.Conflict($"the QEMU at {guest.Asked.Qmp} is not waiting for a migration. Start it with '-incoming defer'.");
+        }
+        var source = await SourceAsync() ?? throw Refusal.Conflict(
+            $"no other host has volume {Disks[0]} active for writing, so there is no guest to migrate.");
+        var runs = (await source.AskPeerAsync(new PeerStep.Look(Disks))).Runs;
+        // As -S: it runs only when it is told to.
+        await guest.Orders.RunAsync("stop");
+        await guest.Orders.RunAsync("migrate-set-capabilities", new { Capabilities = new[] { new { Capability = "late-block-activate", State = runs } } });
+        try
+        {
+            await guest.Orders.RunAsync("migrate-incoming", new { Uri = via });
+        }
+        catch (QmpCommandException refused)
+        {
+            throw Refusal.Invalid($"{refused.Message}. --via needs an address of the new host and a free port. The guest keeps running, "
+                + "and the new QEMU is still waiting.");
+        }
+        Work.Keep(Work.Note with { HasStarted = true, MustContinue = runs });
+        await source.AskPeerAsync(new PeerStep.Send(Disks, via));
+    }
+
+    public override async Task UnblockAsync()
+    {
+        foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
+        {
+            try
+            {
+                // A node that started again offers it as read-only, and QEMU connects again and again.
+                await Host.Volumes.StandByAsync($"{disk}");
+            }
+            catch (Refusal changed) when (changed.Code != RefusalCode.Unavailable)
+            {
+                Work.Failure = changed;
+            }
+        }
+        if (HoldsWrites && (Work.Note.HasStarted || Work.Note.IsForeign && await SourceAsync() is not null))
+        {
+            await TryTakeOverAsync(arrived: null);
+        }
+    }
+
+    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    {
+        if (Work.Note.IsForeign ? Work.GivesUp && arrivedAt is null && Waiting.Count > 0 : !Work.Note.HasStarted)
+        {
+            return;
+        }
+        var source = await SourceAsync();
+        if (Waiting.Count > 0 && !await AwaitArrivalAsync(guest, source))
+        {
+            return;
+        }
+        if (Work.Note.MustContinue)
+        {
+            await guest.Orders.RunAsync("cont");
+        }
+        else if (await guest.Orders.RunStatusAsync() == "paused")
+        {
+            await ActivateNodesAsync(guest);
+        }
+        Work.Told = Work.Told with { PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+        Work.Remember(Work.Note with { IsDone = true, MustContinue = false });
+    }
+
+    public override async Task AbandonAsync(PoolLook pool)
+    {
+        if (Work.Note.HasStarted && !Work.Note.IsDone && await SourceAsync() is { } source)
+        {
+            await source.AskPeerAsync(new PeerStep.Abort(Disks, Work.Note.MustContinue));
+            Work.Told = Work.Told with { Remark = "The guest stays on the source host." };
+        }
+        else if (Work.Note is { HasStarted: true, IsDone: false })
+        {
+            Work.Failure = Refusal.Unavailable("the new QEMU exited after the source QEMU, so the guest is not running. "
+                + "Its disks are intact: start it again on this host.");
+        }
+        foreach (var disk in Disks.Where(disk => Host.Find(disk) is { ReadOnly: true }))
+        {
+            if (Work.Note.HasStarted || !await Host.Volumes.IsOpenAsync(disk))
+            {
+                await Host.Node().DeactivateAsync($"{disk}");
+            }
+        }
+        if (Work.Note.HasStarted && Host.Guests.Watches().Any(one => one.Asked.Name == Work.Note.Guest))
+        {
+            await Host.Guests.ForgetAsync(Work.Note.Guest);
+        }
+    }
+
+    /// <summary>F2: QEMU 10 neither locks the images of a paused guest nor loads their bitmaps until it is resumed.</summary>
+    async Task ActivateNodesAsync(LiveGuest guest)
+    {
+        try
+        {
+            await guest.Orders.RunAsync("blockdev-set-active", new { Active = true });
+        }
+        catch (QmpCommandException refused)
+        {
+            // Earlier versions lack the command, and have activated the images on arrival.
+            if (refused.ErrorClass != "CommandNotFound")
+            {
+                Work.Told = Work.Told with { Remark = $"{refused.Message}. The guest's disks are not locked until it is resumed." };
+            }
+        }
+    }
+
+    /// <returns>False: it was given up.</returns>
+    async Task<bool> AwaitArrivalAsync(LiveGuest guest, NodeClient? source)
+    {
+        var looked = Host.Clock.GetTimestamp();
+        var looking = Task.CompletedTask;
+        for (var asking = guest.Orders.MigrationAsync(); ; await Host.PauseAsync(LookInterval))
+        {
+            var hasAnswered = asking.IsCompleted;
+            var hasArrived = hasAnswered && (await asking).Status == "completed";
+            if (hasArrived || HoldsWrites && (source is not null || Work.Note.HasStarted))
+            {
+                arrivedAt ??= Host.Clock.GetTimestamp();
+                if (await TryTakeOverAsync(hasArrived ? guest : null))
+                {
+                    return true;
+                }
+            }
+            else if (Work.GivesUp && hasAnswered && arrivedAt is null)
+            {
+                // The source goes on only when this QEMU is gone.
+                return Work.Note.HasStarted && await guest.Orders.TryAsync("quit") ? throw Refusal.Unavailable(
+                    "the migration is being rolled back.") : false;
+            }
+            asking = hasAnswered ? guest.Orders.MigrationAsync() : asking;
+            if (source is not null && arrivedAt is null && looking.IsCompleted && Host.Clock.GetElapsedTime(looked) > SourceInterval)
+            {
+                await looking;
+                (looking, looked) = (LookAtAsync(source), Host.Clock.GetTimestamp());
+            }
+        }
+    }
+
+    /// <param name="arrived">Null when only a held write says that the guest is here. Its QEMU is asked nothing then.</param>
+    async Task<bool> TryTakeOverAsync(LiveGuest? arrived)
+    {
+        try
+        {
+            if (await SourceAsync() is { } source)
+            {
+                if (Work.Note.HasStarted && !await OutlivesAnswerAsync(source, arrived))
+                {
+                    return false;
+                }
+                await source.AskPeerAsync(new PeerStep.Yield(Disks, arrived is not null || Work.Note.HasStarted, Quit: Work.Note.HasStarted));
+            }
+            foreach (var disk in Waiting)
+            {
+                await Host.Volumes.TurnAsync(disk, LayerUse.Top);
+            }
+            return true;
+        }
+        catch (Exception later) when (later is Refusal or IOException)
+        {
+            Work.Waits(later.Message);
+            await Host.PauseAsync(SourceInterval);
+            return false;
+        }
+    }
+
+    /// <summary>The other host may answer late. If this QEMU has ended by then, the former one is the only one with the guest, and must not be ended.</summary>
+    async Task<bool> OutlivesAnswerAsync(NodeClient source, LiveGuest? arrived)
+    {
+        await source.StatusAsync();
+        // A held write ends with its QEMU's connection.
+        if (HoldsWrites)
+        {
+            return true;
+        }
+        // Throws if QEMU has ended.
+        await (arrived?.Orders.RunStatusAsync() ?? Task.CompletedTask);
+        return arrived is not null;
+    }
+
+    async Task LookAtAsync(NodeClient source)
+    {
+        var there = await source.AskPeerAsync(new PeerStep.Look(Disks));
+        Work.Waits(null);
+        Work.Progress = 0.99 * there.Progress;
+        if (Work.Note.HasStarted && (there.State is "failed" or "cancelled" or "none" || there is { State: "completed", Runs: true }))
+        {
+            Work.Failure = Refusal.Unavailable($"the migration failed: {there.Error ?? "it is not running on the other host"}.");
+        }
+    }
+
+    /// <returns>Null when no other host writes one of the disks.</returns>
+    async Task<NodeClient?> SourceAsync()
+    {
+        foreach (var disk in Waiting)
+        {
+            if ((await Host.Node().AskAsync(new ListSnapshotsRequest($"{disk}"))).Host is { } id && id != Host.Id)
+            {
+                return Host.Members.At((await Host.Membership.ReadRecordAsync(id))?.Url ?? "");
+            }
+        }
+        return null;
+    }
+}

@@ -1,0 +1,154 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>Mirrors a disk into one volume of another pool, whose node runs on the same host.</summary>
+/// <remarks>
+/// Each pool has a verdict of its own, so that each ends its part without the other. The target's is written first and taken back last:
+/// a crash in between leaves two equal disks, never none.
+/// </remarks>
+sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
+{
+    const long StepBytes = 1L << 30;
+
+    /// <summary>The guest waits for one of these answers.</summary>
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    bool hasDisksHere = true;
+
+    public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        var (move, disk) = ((GuestWork.Move)asked, disks[0]);
+        RefuseExclusive(disks);
+        await using var other = new NodeClient(move.To, TimeSpan.FromMinutes(5), isStrange: true);
+        var there = await other.StatusAsync();
+        if (there.Domain == $"{Host.Membership.Ground.Uuid}" || there.HostId == 0)
+        {
+            throw there.HostId == 0 ? Refusal.Unsupported(
+                "volumes cannot be moved to local storage: use 'spm volume backup', then 'spm volume restore' there.")
+                : Refusal.Invalid($"{move.To} is a node of the pool that already has the volume.");
+        }
+        await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
+
+        var peer = new MovePeer(move.To, LiveMark.TaskOf(there.HostId, Work.Operation));
+        Work.Keep(Work.Note with { Peer = peer });
+        // A LUN rounds a raw disk up to whole extents, and a mirror needs the same size.
+        var (slot, size) = (disk.Top.Slot!, disk.Image.SizeBytes);
+        var isRaw = slot.Format == VolumeFormat.Raw && size % DomainLimits.ExtentBytes == 0;
+        var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, new LiveStep.Arrival(disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", slot.Description)));
+        Work.Keep(Work.Note with { Peer = peer with { Path = target.Path } });
+        var layer = new DiskLayer(disk.Top.Uuid, target.Path!, target.IsDevice, isRaw, ReadOnly: false) { IsFile = target.IsFile };
+        await (await guest.ControlAsync()).MirrorAsync(Work, disk, layer, move.BytesPerSecond);
+    }
+
+    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    {
+        if (pool.Marked is [var source])
+        {
+            await FollowAsync(guest, source);
+            var graph = await guest.GraphAsync();
+            var hasSwitched = graph.Chains.Any(chain => IsTarget(guest, chain.Images[0], source)) || guest.ChainWith(graph, source.Uuid) is null && await Host.IsDecidedAsync(Work);
+            await AgreeAsync(guest, source, hasSwitched);
+            await (hasSwitched ? LeaveAsync(guest, SnapshotList.ChainOf(source, pool.All)) : guest.DropAsync(image => IsTarget(guest, image, source)));
+            await ConcludeAsync(hasSwitched);
+        }
+        else
+        {
+            // The SPM has ended this pool's part by the verdict while this node was away.
+            await ContinueAsync(guest);
+            await ConcludeAsync(Work.Note.IsDone || await Host.IsDecidedAsync(Work));
+        }
+        hasDisksHere = (await guest.GraphAsync()).Images.Any(image => !image.ReadOnly && guest.VolumeOf(image) is not null);
+    }
+
+    public override Task AbandonAsync(PoolLook pool) => ConcludeAsync(Work.Note.IsDone);
+
+    /// <summary>With its last disk the guest goes to the other node, too: a QMP socket serves one of them.</summary>
+    public override async Task<VolumeReply> ResultAsync()
+    {
+        await using var other = Other();
+        if (Host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == Work.Note.Qmp).Asked is { } watched && (await other.GuestsAsync()).All(known => known.Name != watched.Name))
+        {
+            if (hasDisksHere)
+            {
+                Remark($"The other node does not watch guest '{watched.Name}'. Move its other disks, too, or give that node a second QMP socket with 'spm guest watch'.");
+            }
+            else
+            {
+                await Host.Guests.ForgetAsync(watched.Name!);
+                await other.WatchGuestAsync(watched);
+            }
+        }
+        return await other.AskAsync(new GetVolumeRequest($"{Work.Note.Disks[0]}"));
+    }
+
+    protected override bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked) => image.Path == Work.Note.Peer?.Path || image.Node == $"{Work.Name}-0";
+
+    protected override async Task DecideAsync()
+    {
+        await using var other = Other();
+        Work.Remember(Work.Note with { HasStarted = true });
+        await other.AskPeerAsync(new PeerStep.Keep(Work.Note.Peer!.Task));
+        await base.DecideAsync();
+    }
+
+    protected override async Task MakeRoomAsync()
+    {
+        await using var other = Other();
+        try
+        {
+            var target = await other.AskAsync(new GetVolumeRequest($"{Work.Note.Disks[0]}"));
+            await other.AskAsync(new ExtendVolumeRequest(Math.Min(target.MaximumBytes, target.AllocatedBytes + StepBytes), null, null, null) { Volume = target.Volume });
+        }
+        catch (Refusal)
+        {
+            // The task says that it waits, and the job may get by with less.
+        }
+    }
+
+    async Task LeaveAsync(LiveGuest guest, IReadOnlyList<VolumeInfo> chain)
+    {
+        foreach (var layer in chain)
+        {
+            await guest.DropAsync(layer.Uuid);
+        }
+        if (Host.Find(chain[0].Uuid) is not null)
+        {
+            await Host.Node().DeactivateAsync(chain[0].Name, force: true);
+        }
+        if (chain is [_, { Slot.Role: not VolumeRole.Shared } snapshot, ..] && Work.Told.Remark is null)
+        {
+            Remark($"Its snapshots stay in the source pool; the newest is '{snapshot.Alias ?? snapshot.Name}'.");
+        }
+    }
+
+    /// <remarks>A pool that may have a verdict has to hear it: by itself it would keep an outdated copy.</remarks>
+    async Task ConcludeAsync(bool hasMoved)
+    {
+        if (Work.Note.Peer is not { } peer)
+        {
+            return;
+        }
+        await using var other = Other();
+        try
+        {
+            await other.AskPeerAsync(new PeerStep.Conclude(peer.Task, hasMoved));
+        }
+        catch (Refusal away) when (!Work.Note.HasStarted)
+        {
+            Remark(
+                $"The other pool was not notified ({away.Message.TrimEnd('.')}); it completes its part when no guest has the copy open.");
+        }
+    }
+
+    void Remark(string sentence) => Work.Told = Work.Told with { Remark = $"{Work.Told.Remark} {sentence}".TrimStart() };
+
+    NodeClient Other() => new(Work.Note.Peer?.Url ?? throw Refusal.Conflict(
+        "this node no longer knows the target pool of the move."), Patience, isStrange: true);
+}

@@ -1,0 +1,60 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>Makes a thin disk larger: its slot, then what this host lets it grow to, then its image. QEMU tells the guest.</summary>
+sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
+{
+    public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        var (resize, top) = ((GuestWork.Resize)asked, disks[0].Top);
+        if (top.Slot!.Format == VolumeFormat.Raw)
+        {
+            throw Refusal.Conflict($"volume {top.Name} is raw: 'spm volume extend' enlarges its disk while no guest is using it. "
+                + "After 'spm snapshot create' the disk is thin and can be resized at any time.");
+        }
+        ImageResize.Check(ImageWork.Expect(top, resize.ExpectedGeneration), resize.VirtualSizeBytes);
+        await Host.AskSpmAsync(Work, new LiveStep.Enlarge(top.Uuid, Math.Max(resize.VirtualSizeBytes, disks[0].Image.SizeBytes)));
+    }
+
+    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    {
+        if (pool.Marked is not [var volume] || Work.Note.Ending == LiveEnding.Untouched)
+        {
+            return;
+        }
+        var image = (await guest.GraphAsync()).Images.FirstOrDefault(open => guest.VolumeOf(open) == volume.Uuid);
+        try
+        {
+            if (image?.SizeBytes >= volume.Slot!.CapacityBytes)
+            {
+                // Another program has resized the image; only this host's limit is still the old one.
+                await Host.Volumes.TurnAsync(volume.Uuid, LayerUse.Top);
+            }
+            // QEMU would make it smaller without a word.
+            if (image?.SizeBytes < volume.Slot!.CapacityBytes && !Work.IsCancelled)
+            {
+                await Host.AwaitCalmAsync([volume.Uuid]);
+                await Host.Volumes.TurnAsync(volume.Uuid, LayerUse.Top);
+                await Checkpoints.RemoveBrokenAsync(guest.Orders, image);
+                await guest.Orders.RunAsync("block_resize", new { NodeName = image.Node, Size = volume.Slot.CapacityBytes });
+                image = image with { SizeBytes = volume.Slot.CapacityBytes };
+            }
+        }
+        catch (QmpCommandException refused)
+        {
+            Work.Failure = Refusal.Conflict($"{refused.Message}. The disk keeps its size.");
+        }
+        Work.Remember(image?.SizeBytes >= volume.Slot!.CapacityBytes ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
+    }
+
+    public override Task AbandonAsync(PoolLook pool)
+    {
+        Work.Remember(Work.Note with { IsDone = Work.Note.IsDone || pool.Marked.Count > 0 });
+        return Task.CompletedTask;
+    }
+}

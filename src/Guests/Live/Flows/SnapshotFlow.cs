@@ -1,0 +1,71 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>Lays an empty volume on each disk. The verdict falls just before QEMU switches: until then such a volume reads like its parent.</summary>
+sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
+{
+    public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        var snapshot = (GuestWork.Snapshot)asked;
+        var quiesce = Quiescence.Checked(snapshot.Quiesce);
+        RefuseExclusive(disks);
+        // QEMU takes a smaller overlay, and the guest's disk shrinks with it.
+        var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), Math.Max(disk.Image.SizeBytes, disk.Top.Slot!.CapacityBytes))).ToList();
+        Work.Keep(Work.Note with { Result = layers[0].Volume });
+        await Host.AskSpmAsync(Work, new LiveStep.Overlays(snapshot.Name, layers));
+
+        List<(LiveDisk, DiskLayer)> overlays = [];
+        foreach (var (disk, layer) in disks.Zip(layers))
+        {
+            await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
+            overlays.Add((disk, await Host.Volumes.OpenAsync(layer.Volume)));
+        }
+        var control = await guest.ControlAsync();
+        var take = await control.PrepareOverlaysAsync(Work, overlays);
+        guest.Watch.LookNow();
+        if (!Work.IsCancelled)
+        {
+            await Quiescence.RunAsync(Host, Work, control, quiesce, take, last: () => Host.DecideAsync(Work, true));
+        }
+    }
+
+    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    {
+        var graph = await guest.GraphAsync();
+        if (pool.Marked.FirstOrDefault(overlay => guest.ChainWith(graph, overlay.Uuid) is { } chain && guest.ImageIn(chain, overlay.Parent) is null && guest.ChainWith(graph, overlay.Parent) is not null) is { } astray)
+        {
+            await guest.Orders.RunAsync("stop");
+            throw Refusal.Damaged($"volume {astray.Name} was attached on top of the wrong disk of guest '{guest.Name}' instead of its "
+                + "parent, so the guest has been paused. Terminate it, revert to this snapshot, and correct its configuration.");
+        }
+        // Of a disk that was unplugged neither is in use, and the verdict stands.
+        var isTaken = pool.Marked.Any(overlay => guest.ChainWith(graph, overlay.Uuid) is not null)
+            || pool.Marked.All(overlay => guest.ChainWith(graph, overlay.Parent) is null) && await Host.IsDecidedAsync(Work);
+        await (isTaken ? Host.DecideAsync(Work, true) : RetractAsync(guest));
+        foreach (var overlay in pool.Marked)
+        {
+            if (!isTaken)
+            {
+                await guest.DropAsync(overlay.Uuid);
+                await Host.Volumes.CloseAsync(overlay.Uuid);
+                await Host.Volumes.TurnAsync(overlay.Parent, LayerUse.Top);
+                continue;
+            }
+            await Host.Volumes.TurnAsync(overlay.Parent, LayerUse.Below);
+            await Checkpoints.GatherAsync(guest.Orders, guest.ChainWith(graph, overlay.Uuid)?.Images ?? []);
+        }
+    }
+
+    public override Task AbandonAsync(PoolLook pool)
+    {
+        if (Work.Note.IsDone && Work.Told.Frozen is null)
+        {
+            Work.Told = Work.Told with { Remark =
+                "the guest exited in the meantime: the snapshot may contain its state at the time of exit." };
+        }
+        return Task.CompletedTask;
+    }
+}

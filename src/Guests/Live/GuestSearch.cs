@@ -1,0 +1,105 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>Finds the QEMU that a request means, and the one that a task has to settle with.</summary>
+sealed class GuestSearch(LiveHost host)
+{
+    /// <summary>A watch connects again within 5 s.</summary>
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(8), LookAgain = TimeSpan.FromMilliseconds(50);
+
+    public async Task<LiveGuest> NamedAsync(string name)
+    {
+        var (asked, watch) = host.Guests.Watches().FirstOrDefault(one => one.Asked.Name == name);
+        return asked is null ? throw Refusal.NotFound($"guest '{name}' is not watched on host '{host.Membership.Identity.Name}'. "
+            + "Specify its host with --on; 'spm guest list' shows the guests.")
+            : await ReachAsync(asked, watch) ?? throw new Refusal(RefusalCode.Unavailable,
+                $"guest '{name}' is not running: no QMP response at {asked.Qmp}.") { Reason = GuestWork.NoGuest };
+    }
+
+    /// <returns>Null when no watched guest has one of them open.</returns>
+    public async Task<LiveGuest?> WithAsync(IReadOnlyList<Guid> volumes)
+    {
+        bool Had(GuestWatch watch) => watch.State.Disks.Any(disk => volumes.Contains(disk.Volume.Volume));
+        foreach (var (asked, watch) in host.Guests.Watches().OrderBy(one => !Had(one.Watch)))
+        {
+            try
+            {
+                if (await ReachAsync(asked, watch) is { } guest && await HasAsync(guest, volumes))
+                {
+                    return guest;
+                }
+            }
+            catch (Refusal) when (!Had(watch))
+            {
+                // Another guest's trouble.
+            }
+        }
+        return null;
+    }
+
+    /// <returns>Null when it has ended.</returns>
+    public async Task<LiveGuest?> OfAsync(GuestTask task, IReadOnlyList<Guid> involved)
+    {
+        if (task.Note.Qmp.Length == 0)
+        {
+            return await WithAsync(involved);
+        }
+        var (asked, watch) = host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == task.Note.Qmp);
+        if (asked is null)
+        {
+            return await ListensAsync(task.Note.Qmp) ? throw Refusal.Conflict(
+                $"guest '{task.Note.Guest}' is no longer watched: 'spm guest watch --qmp {task.Note.Qmp}'.") : null;
+        }
+        return await ReachAsync(asked, watch) is { } guest && (await guest.HasBegunAsync(task) || await HasAsync(guest, involved)) ? guest : null;
+    }
+
+    static async Task<bool> HasAsync(LiveGuest guest, IReadOnlyList<Guid> volumes) =>
+        volumes.Count > 0 && (await guest.GraphAsync()).Images.Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
+
+    /// <returns>Null when no QEMU is there.</returns>
+    /// <exception cref="Refusal">One is there and does not answer.</exception>
+    async Task<LiveGuest?> ReachAsync(WatchGuestRequest asked, GuestWatch watch)
+    {
+        var listens = false;
+        for (var began = host.Clock.GetTimestamp(); host.Clock.GetElapsedTime(began) < Patience; await host.PauseAsync(LookAgain))
+        {
+            try
+            {
+                if (watch.Orders is { } orders)
+                {
+                    await orders.RunStatusAsync().WaitAsync(Patience, host.Clock);
+                    return new LiveGuest(host, asked, watch, orders);
+                }
+                // Once: a QEMU that hangs takes only a few connections.
+                if (!listens && !(listens = await ListensAsync(asked.Qmp)))
+                {
+                    return null;
+                }
+            }
+            catch (Exception silent) when (silent is QmpSessionException or TimeoutException)
+            {
+                // It may have ended this moment.
+            }
+        }
+        throw Refusal.Unavailable(
+            $"guest '{asked.Name}' does not respond to QMP at {asked.Qmp}. QEMU is hung, or another program is connected to that socket.");
+    }
+
+    async Task<bool> ListensAsync(string qmp)
+    {
+        // A QEMU that is killed closes its connections a moment before its socket.
+        await host.PauseAsync(LookAgain);
+        try
+        {
+            await using var connection = await host.Connect(qmp).ConnectAsync(host.Ending);
+            return true;
+        }
+        catch (IOException failed)
+        {
+            return failed.InnerException is System.Net.Sockets.SocketException { SocketErrorCode: System.Net.Sockets.SocketError.WouldBlock };
+        }
+    }
+}

@@ -1,0 +1,244 @@
+using System.Security.Cryptography;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Hooks;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>The tasks on the running guests of this node: one at a time for each guest.</summary>
+/// <param name="isHere">Does an address lead to this machine?</param>
+/// <param name="onEnded">Told of each task.</param>
+sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHere, Action<TaskReply> onEnded) : IGuestTasks
+{
+    const int Kept = 256;
+
+    static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+
+    readonly OrderedDictionary<string, GuestTask> tasks = [];
+    long ends;
+
+    public MoveArrivals Arrivals { get; } = new(host);
+
+    /// <summary>What a former life left is known.</summary>
+    public bool IsReady { get; set; }
+
+    /// <summary>Somebody was refused because of a mark, for which perhaps no task is left.</summary>
+    public bool HasMetMark { get; set; }
+
+    public IReadOnlyList<GuestTask> Running => [.. All.Where(task => !task.Ended.IsCompleted)];
+
+    /// <summary>Grows with each task that ends.</summary>
+    public long Ends => Interlocked.Read(ref ends);
+
+    List<GuestTask> All
+    {
+        get
+        {
+            lock (tasks)
+            {
+                return [.. tasks.Values];
+            }
+        }
+    }
+
+    public async Task<TaskReply> BeginAsync(GuestWork asked)
+    {
+        RefuseUnready();
+        if (asked is GuestWork.Move { To: var to } && !(Uri.TryCreate(to, UriKind.Absolute, out var address) && (address.Scheme == LocalSocket.Scheme || isHere(to))))
+        {
+            throw Refusal.Invalid("the disk of a running guest can only move to a pool that has a node on the guest's host, "
+                + $"'{host.Membership.Identity.Name}'. {to} is not on that host.");
+        }
+        var id = LiveMark.TaskOf(host.Id, BitConverter.ToUInt64(SHA256.HashData((asked.Id ?? Guid.NewGuid()).ToByteArray())));
+        try
+        {
+            return (All.Find(task => task.Id == id) ?? await StartAsync(asked, id)).Reply();
+        }
+        catch (Refusal marked) when (marked.Reason == LiveMarks.Busy)
+        {
+            HasMetMark = true;
+            throw;
+        }
+        catch (QmpCommandException refused)
+        {
+            throw TaskRun.RefusalOf(refused);
+        }
+    }
+
+    public IReadOnlyList<TaskReply> List() => [.. All.Select(task => task.Reply())];
+
+    public async Task<TaskReply> GetAsync(string task, TimeSpan wait)
+    {
+        var found = Find(task);
+        found.AskedAt = host.Clock.GetTimestamp();
+        await Task.WhenAny(found.Ended, host.PauseAsync(wait < LongestWait ? wait : LongestWait));
+        return found.Reply();
+    }
+
+    public TaskReply Cancel(string task)
+    {
+        Find(task).Cancel();
+        return Find(task).Reply();
+    }
+
+    public TaskReply Finish(string task)
+    {
+        (Find(task) is { Note.Kind: "backup" } backup ? backup : throw Refusal.Invalid(
+            $"task {task} is not a backup: it completes automatically.")).Finish();
+        return Find(task).Reply();
+    }
+
+    public async Task<ActivateVolumeReply> PrepareMigrationAsync(string reference)
+    {
+        var all = await host.Volumes.ReadAsync();
+        var disk = SnapshotList.Top(VolumeLookup.Find(reference, all), all, "is not prepared for a migration");
+        return await hooks.ActivateAsync(disk.Name, host.Node(), _ => host.Find(disk.Uuid) is not null, () => host.Volumes.StandByAsync(disk.Name), CancellationToken.None);
+    }
+
+    public async Task<PeerReply> AnswerAsync(PeerStep step)
+    {
+        RefuseUnready();
+        var source = new MigrationSource(host, RefuseBusy);
+        try
+        {
+            var doing = step switch
+            {
+                PeerStep.Receive asked => Arrivals.ReceiveAsync(asked),
+                PeerStep.Keep asked => Arrivals.KeepAsync(asked.Task),
+                PeerStep.Conclude asked => Arrivals.ConcludeAsync(asked.Task, asked.Moved),
+                PeerStep.Look asked => source.LookAsync(asked.Disks),
+                PeerStep.Send asked => source.SendAsync(asked),
+                PeerStep.Abort asked => source.AbortAsync(asked),
+                PeerStep.Yield asked => source.YieldAsync(asked),
+                _ => throw new InvalidOperationException("a closed set of steps"),
+            };
+            await doing;
+            return doing is Task<PeerReply> told ? await told : new PeerReply();
+        }
+        catch (QmpCommandException refused)
+        {
+            throw TaskRun.RefusalOf(refused);
+        }
+    }
+
+    /// <summary>Goes on with what is open, unless a task does so already.</summary>
+    /// <param name="endsBefore">When it was seen to be open: a task that has ended since was perhaps this one.</param>
+    public void Resume(TaskNote note, long endsBefore)
+    {
+        var task = new GuestTask(note, host.Notes);
+        lock (tasks)
+        {
+            if (tasks.TryGetValue(note.Task, out var known) && (!known.Ended.IsCompleted || endsBefore != Ends))
+            {
+                return;
+            }
+            tasks[note.Task] = task;
+        }
+        host.Log.Say($"task {note.Task} ({note.Kind}) was interrupted and is resuming");
+        _ = EndAsync(task, () => new TaskRun(host, task).SettleAsync());
+    }
+
+    async Task<GuestTask> StartAsync(GuestWork asked, string id)
+    {
+        var check = new WorkCheck(host);
+        var ended = All.Where(task => task.Ended.IsCompleted).ToHashSet();
+        var all = await host.Volumes.ReadAsync();
+        var named = WorkCheck.Named(asked, all);
+        GuestTask? Same() => All.Except(ended).FirstOrDefault(task => task.Id == id
+            || task.Note.Kind == asked.Kind && (asked is GuestWork.Merge ? task.Note.Disks[0] == named[0].Uuid : asked is GuestWork.Migrate && task.Note.Guest == asked.Guest));
+        try
+        {
+            if (Same() is { } same)
+            {
+                return same;
+            }
+            var guest = await check.GuestAsync(asked, named, all);
+            RefuseBusy(guest.Name);
+            var disks = await check.DisksAsync(asked, guest, named, all);
+            var subjects = asked is GuestWork.Merge ? named : disks.Select(disk => disk.Top);
+            var task = new GuestTask(new TaskNote(id, asked.Kind, guest.Name, guest.Asked.Qmp, [.. subjects.Select(volume => volume.Uuid)]), host.Notes)
+            {
+                Images = asked is GuestWork.Backup or GuestWork.Migrate ? [] : [.. disks.Select(disk => disk.Top.Slot!.Image)],
+            };
+            lock (tasks)
+            {
+                // Also one that has come and gone meanwhile: the disks are not as they were seen.
+                RefuseBusy(guest.Name, tasks.Values.Except(ended));
+                tasks.Add(id, task);
+            }
+            _ = EndAsync(task, () => WithHooksAsync(asked, $"{task.Note.Disks[0]}", () => new TaskRun(host, task).RunAsync(asked, guest, disks)));
+            return task;
+        }
+        catch (Refusal) when (Same() is { } same)
+        {
+            return same;
+        }
+    }
+
+    Task<VolumeReply> WithHooksAsync(GuestWork asked, string volume, Func<Task<VolumeReply>> run)
+    {
+        VolumeChange? change = asked switch
+        {
+            GuestWork.Snapshot snapshot => new VolumeChange.Freeze(snapshot.Name),
+            GuestWork.Merge => new VolumeChange.Merge(),
+            GuestWork.Resize resize => new VolumeChange.Resize(resize.VirtualSizeBytes),
+            _ => null,
+        };
+        return change is not null ? hooks.AskAsync(change with { Volume = volume }, host.Node(), run, host.Ending)
+            : asked is GuestWork.Move ? hooks.MoveAsync(HookVerb.Departure, volume, null, host.Node(), run, host.Ending)
+            : run();
+    }
+
+    async Task EndAsync(GuestTask task, Func<Task<VolumeReply>> run)
+    {
+        (VolumeReply? Result, Refusal? Why) outcome;
+        try
+        {
+            outcome = (await Task.Run(run), null);
+        }
+        catch (Exception failed) when (!host.Ending.IsCancellationRequested)
+        {
+            outcome = (null, task.Note.IsDone ? null : TaskRun.RefusalOf(failed));
+        }
+        lock (tasks)
+        {
+            Interlocked.Increment(ref ends);
+            task.End(outcome.Result, outcome.Why);
+            foreach (var old in tasks.Values.Where(other => other.Ended.IsCompleted && other != task).SkipLast(Kept).ToList())
+            {
+                tasks.Remove(old.Id);
+            }
+        }
+        onEnded(task.Reply());
+    }
+
+    void RefuseBusy(string guest) => RefuseBusy(guest, Running);
+
+    static void RefuseBusy(string guest, IEnumerable<GuestTask> among)
+    {
+        if (among.FirstOrDefault(task => task.Note.Guest == guest) is { } other)
+        {
+            throw new Refusal(RefusalCode.Conflict, $"guest '{guest}' is busy with a {other.Noun}. Try again after 'spm task wait {other.Id}'.") { Reason = LiveMarks.Busy };
+        }
+    }
+
+    void RefuseUnready()
+    {
+        if (!IsReady || host.Ending.IsCancellationRequested)
+        {
+            throw Refusal.Unavailable("the guest's node is starting or stopping. Try again in a moment.");
+        }
+    }
+
+    GuestTask Find(string id)
+    {
+        RefuseUnready();
+        return All.Find(task => task.Id == id) ?? throw Refusal.NotFound(
+            $"host '{host.Membership.Identity.Name}' has no task {id}. After a restart, a node knows only its unfinished tasks.");
+    }
+}

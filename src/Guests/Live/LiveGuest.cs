@@ -1,0 +1,98 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>One disk of a guest, as the pool and QEMU agree on it.</summary>
+/// <param name="Volumes">The top first, as the images of <paramref name="Chain"/>.</param>
+sealed record LiveDisk(IReadOnlyList<VolumeInfo> Volumes, OpenChain Chain)
+{
+    public VolumeInfo Top => Volumes[0];
+
+    public OpenImage Image => Chain.Images[0];
+}
+
+/// <summary>A watched guest, for as long as one session with its QEMU lasts.</summary>
+sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch, GuestOrders orders)
+{
+    public string Name => asked.Name!;
+
+    public WatchGuestRequest Asked => asked;
+
+    public GuestWatch Watch => watch;
+
+    public GuestOrders Orders => orders;
+
+    public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Refusal.Conflict(
+        $"guest '{Name}' is running a block stream job. Wait for it to complete.");
+
+    /// <summary>Whoever made QEMU's nodes has to change them: libvirt loses its way where others do.</summary>
+    public async Task<IGuestControl> ControlAsync() => (await NodesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
+        ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!))
+        : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
+
+    public async Task<bool> HasBegunAsync(GuestTask task) => (await NodesAsync()).Contains(task.Name);
+
+    public Guid? VolumeOf(OpenImage image) => host.Volumes.At(image.Path);
+
+    /// <returns>The chain that a volume is part of; null when nothing uses it.</returns>
+    public OpenChain? ChainWith(BlockGraph graph, Guid volume) => graph.Chains.FirstOrDefault(chain => ImageIn(chain, volume) is not null);
+
+    public OpenImage? ImageIn(OpenChain chain, Guid volume) => chain.Images.FirstOrDefault(image => VolumeOf(image) == volume);
+
+    /// <param name="named">Any volume of each; none for all that it writes in this pool.</param>
+    /// <exception cref="Refusal">QEMU has something else open than the pool says.</exception>
+    public async Task<IReadOnlyList<LiveDisk>> DisksAsync(IReadOnlyList<VolumeInfo> named, IReadOnlyList<VolumeInfo> all)
+    {
+        var graph = await GraphAsync();
+        var chains = named.Count > 0
+            ? named.Select(volume => ChainWith(graph, volume.Uuid) ?? throw Refusal.Conflict($"guest '{Name}' does not have volume {volume.Name} open through this node."))
+            : graph.Chains.Where(chain => !chain.Images[0].ReadOnly && chain.Images.Any(image => VolumeOf(image) is not null)).DistinctBy(chain => chain.Images[0].Node);
+        return chains.Select(chain => Compare(chain, all)).ToList() is { Count: > 0 } disks ? disks
+            : throw Refusal.Conflict($"guest '{Name}' does not write to any disk that this node serves. "
+                + "Watch it from the node that activated its disks, and send the request there.");
+    }
+
+    /// <summary>Closes in QEMU what no device uses any more.</summary>
+    /// <exception cref="Refusal">QEMU still has it open.</exception>
+    public async Task DropAsync(Func<OpenImage, bool> which)
+    {
+        async Task<List<OpenImage>> UnusedAsync()
+        {
+            var graph = await GraphAsync();
+            return [.. graph.Images.Where(which).ExceptBy(graph.Chains.SelectMany(chain => chain.Images).Select(image => image.Node), image => image.Node)];
+        }
+        // libvirt closes its own.
+        foreach (var image in (await UnusedAsync()).Where(image => !image.Node.StartsWith("libvirt-", StringComparison.Ordinal)))
+        {
+            await orders.TryAsync("blockdev-del", new { NodeName = image.Node });
+            await orders.TryAsync("blockdev-del", new { NodeName = image.FileNode });
+        }
+        if (await UnusedAsync() is [var left, ..])
+        {
+            throw Refusal.Conflict($"guest '{Name}' still has its node '{left.Node}' open.");
+        }
+    }
+
+    public Task DropAsync(Guid volume) => DropAsync(image => VolumeOf(image) == volume);
+
+    /// <remarks>By a question that QEMU survives in every state of a stream job.</remarks>
+    async Task<IEnumerable<string>> NodesAsync() =>
+        (await orders.RunAsync("query-blockstats", new { QueryNodes = true })).EnumerateArray().Select(node => node.TryGetProperty("node-name", out var name) ? $"{name}" : "");
+
+    LiveDisk Compare(OpenChain chain, IReadOnlyList<VolumeInfo> all)
+    {
+        var open = chain.Images.Select(image => $"{VolumeOf(image)?.ToString() ?? $"'{image.Path}'"} ({image.Format})").ToList();
+        var first = chain.Images.Select(VolumeOf).First(volume => volume is not null);
+        var volumes = SnapshotList.ChainOf(VolumeLookup.Find($"{first}", all), all);
+        var known = volumes.Select(volume => $"{volume.Uuid} ({(volume.Slot?.Format == VolumeFormat.Raw ? "raw" : "qcow2")})").ToList();
+        return open.SequenceEqual(known) ? new LiveDisk(volumes, chain) : throw Refusal.Conflict(
+            $"the chain of guest '{Name}' differs from the pool's. QEMU has {string.Join(" on ", open)}; "
+            + $"the pool has {string.Join(" on ", known)}. Undo what another program changed in QEMU, "
+            + "or start the guest with the output of 'spm volume activate'.");
+    }
+}

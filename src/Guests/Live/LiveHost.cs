@@ -1,0 +1,112 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>The node, as work on its guests sees it.</summary>
+/// <param name="Node">Its answers, with hooks.</param>
+/// <param name="Members">The other hosts of the pool.</param>
+/// <param name="Connect">To a Unix socket.</param>
+sealed record LiveHost(
+    Membership Membership, ILiveVolumes Volumes, Func<IReadOnlyList<ActiveVolumeReply>> Active, GuestService Guests, Func<INodeService> Node, Func<LeaderRoute> Leader,
+    MemberClients Members, Func<string, IQmpTransport> Connect, TaskNotes Notes, TimeProvider Clock, ILogger Log)
+{
+    static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(300);
+
+    readonly DecisionStore verdicts = new(Membership.Ground);
+
+    public int Id => Membership.Identity.HostId;
+
+    /// <summary>The node ends. Its tasks stop where they are, and its next life goes on.</summary>
+    public CancellationToken Ending { get; set; }
+
+    public ActiveVolumeReply? Find(Guid volume) => Active().FirstOrDefault(active => active.Volume == $"{volume}");
+
+    public Task PauseAsync(TimeSpan time) => Task.Delay(time, Clock, Ending);
+
+    /// <summary>Until an SPM has answered.</summary>
+    public async Task AskSpmAsync(GuestTask task, LiveStep step)
+    {
+        for (step = step with { Task = task.Id }; ; await PauseAsync(AskAgainAfter))
+        {
+            try
+            {
+                await (Leader() switch
+                {
+                    LeaderRoute.Here here => here.Pool.AskAsync(step),
+                    LeaderRoute.There there => Members.At(there.Url).AskAsync(step),
+                    var nobody => throw Refusal.NotLeader(((LeaderRoute.Nobody)nobody).Why),
+                });
+                task.Waits(null);
+                return;
+            }
+            catch (Refusal unsure) when (step is not LiveStep.End && !task.IsCancelled && (unsure.Silence is not null || unsure.Code is RefusalCode.NotLeader or RefusalCode.OutcomeUnknown))
+            {
+                task.Waits("no SPM is responding.");
+            }
+        }
+    }
+
+    public Task<bool> IsDecidedAsync(GuestTask task) => verdicts.HasAsync(Id, task.Operation);
+
+    /// <summary>G2: writes the verdict, or takes it back.</summary>
+    public Task DecideAsync(GuestTask task, bool isDecided)
+    {
+        Ending.ThrowIfCancellationRequested();
+        return verdicts.ChangeAsync(Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
+    }
+
+    /// <summary>Says that this life knows marks, and forgets the verdicts that the SPM acted on while this host was away.</summary>
+    public async Task AnnounceAsync(ulong generation, Func<ulong, bool> isRunning)
+    {
+        var all = await Volumes.ReadAsync();
+        var open = all.Where(volume => volume.Mark?.Host == Id).Select(volume => volume.Mark!.Operation).ToHashSet();
+        var isSure = !all.Any(volume => volume.Has(VolumeProblemKind.UnreadableSlot));
+        await verdicts.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)), mayBeLost: isSure && open.Count == 0);
+    }
+
+    /// <summary>An older node would give a marked volume to a guest.</summary>
+    public async Task RefuseOlderHostsAsync()
+    {
+        foreach (var host in (await Node().HostsAsync()).Where(host => host is { State: "live", Url.Length: > 0 } && host.HostId != Id))
+        {
+            for (var looks = 0; !await verdicts.IsWrittenAsync(host.HostId, host.Generation); looks++)
+            {
+                // One that has just joined writes it in a moment.
+                await PauseAsync(AskAgainAfter);
+                if (looks == 10)
+                {
+                    throw Refusal.Conflict($"host '{host.Name}' runs a version that does not support operations on running guests. "
+                        + "Upgrade it, or stop its node; nothing was changed.");
+                }
+            }
+        }
+    }
+
+    /// <summary>G3: QEMU waits for all writes of a disk before it switches, and answers nobody meanwhile.</summary>
+    /// <returns>Null when it may be told to.</returns>
+    public string? WhyNoSwitch(IEnumerable<Guid> disks) =>
+        !Membership.IsValid ? "this node does not hold its host id."
+        : Leader() is LeaderRoute.Nobody nobody ? nobody.Why
+        : disks.Any(disk => Find(disk) is { HeldWrites: > 0 }) ? "guest writes are waiting for space."
+        : null;
+
+    /// <exception cref="Refusal">It does not come within a usual extend's time.</exception>
+    public async Task AwaitCalmAsync(IReadOnlyList<Guid> disks)
+    {
+        for (var looks = 0; WhyNoSwitch(disks) is { } why; looks++)
+        {
+            if (looks == 100)
+            {
+                throw Refusal.Unavailable($"{why} Nothing was changed; try again.");
+            }
+            await PauseAsync(TimeSpan.FromMilliseconds(20));
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>On a host's own disk a volume is resized below its guest; QEMU has to be told.</summary>
+static class LocalResize
+{
+    public static async Task TellAsync(GuestService guests, Guid volume, string path, long sizeBytes)
+    {
+        foreach (var (asked, watch) in guests.Watches().Where(one => guests.NamesWith(volume).Contains(one.Asked.Name)))
+        {
+            try
+            {
+                if (watch.Orders is { } orders && (await orders.GraphAsync())?.Images.FirstOrDefault(open => open.Path == path && open.Format == "raw") is { } image && image.SizeBytes <= sizeBytes)
+                {
+                    await orders.RunAsync("block_resize", new { NodeName = image.Node, Size = sizeBytes });
+                    watch.LookAnew();
+                }
+            }
+            catch (Exception failed) when (failed is QmpCommandException or QmpSessionException)
+            {
+                throw Refusal.Unavailable($"the volume was resized, but guest '{asked.Name}' was not notified: {failed.Message}. "
+                    + "Repeat the command with the same size.");
+            }
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>G4, at the host that a guest leaves.</summary>
+/// <param name="refuseBusy">Of a guest, by its name.</param>
+sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
+{
+    /// <summary>The guest stands meanwhile.</summary>
+    static readonly TimeSpan QuitPatience = TimeSpan.FromSeconds(2);
+
+    readonly GuestSearch search = new(host);
+
+    public async Task<PeerReply> LookAsync(IReadOnlyList<Guid> disks)
+    {
+        var guest = await search.WithAsync(disks) ?? throw Unwatched;
+        var (status, progress, error) = await guest.Orders.MigrationAsync();
+        return new PeerReply(State: status, Progress: progress, Error: error, Runs: await guest.Orders.RunStatusAsync() == "running");
+    }
+
+    public async Task SendAsync(PeerStep.Send asked)
+    {
+        var guest = await search.WithAsync(asked.Disks) ?? throw Unwatched;
+        refuseBusy(guest.Name);
+        if (!(await guest.DisksAsync([], await host.Volumes.ReadAsync())).Select(disk => disk.Top.Uuid).ToHashSet().SetEquals(asked.Disks))
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' and the QEMU that is waiting for it have different disks. "
+                + "Run 'spm guest migrate-prepare' again, for all of them.");
+        }
+        if (!(await guest.ControlAsync()).WaitsForVerdict || asked.Disks.Any(disk => host.Find(disk) is { Exclusive: true }))
+        {
+            throw Refusal.Unsupported($"guest '{guest.Name}' is managed by libvirt, which must migrate it itself, "
+                + "or it has a disk that is active with --exclusive.");
+        }
+        await guest.Orders.RunAsync("migrate", new { Uri = asked.Via });
+    }
+
+    public async Task AbortAsync(PeerStep.Abort asked)
+    {
+        if (await search.WithAsync(asked.Disks) is not { } guest)
+        {
+            return;
+        }
+        await guest.Orders.RunAsync("migrate_cancel");
+        if (await StatusAsync(guest) == "postmigrate" && asked.Continue && asked.Disks.All(disk => host.Find(disk) is { ReadOnly: false }))
+        {
+            await guest.Orders.RunAsync("cont");
+        }
+    }
+
+    public async Task YieldAsync(PeerStep.Yield asked)
+    {
+        var disks = asked.Disks.Where(disk => host.Find(disk) is not null).ToList();
+        var guest = await search.WithAsync(disks);
+        if (guest is not null && await StatusAsync(guest) is not "postmigrate" and var status)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is {status} on host '{host.Membership.Identity.Name}', so its disks stay there. "
+                + "If it was resumed there, stop the other QEMU.");
+        }
+        if (guest is null && disks.Count > 0 && !asked.HasArrived)
+        {
+            throw Unwatched;
+        }
+        if (guest is not null && asked.Quit)
+        {
+            // First: a QEMU that ends flushes its disks, and would wait for their sockets to come back. It answers after that.
+            await Task.WhenAny(guest.Orders.RunAsync("quit"), host.PauseAsync(QuitPatience));
+        }
+        foreach (var disk in disks)
+        {
+            // NBD has no locks: only this keeps a guest that is continued here from writing.
+            await host.Node().DeactivateAsync($"{disk}", force: guest is not null);
+        }
+        if (guest is not null && asked.Quit)
+        {
+            await host.Guests.ForgetAsync(guest.Name);
+        }
+    }
+
+    Refusal Unwatched => Refusal.Conflict($"host '{host.Membership.Identity.Name}' watches no guest that has these disks. If the guest is "
+        + "running, run 'spm guest watch' there. If it has exited, stop the new QEMU and deactivate the disks on both hosts.");
+
+    /// <summary>The other QEMU knows of the end a moment earlier.</summary>
+    async Task<string> StatusAsync(LiveGuest guest)
+    {
+        for (var looks = 0; ; looks++)
+        {
+            if (await guest.Orders.RunStatusAsync() is var status && (status != "finish-migrate" || looks == 1000))
+            {
+                return status;
+            }
+            await host.PauseAsync(TimeSpan.FromMilliseconds(2));
+        }
+    }
+}

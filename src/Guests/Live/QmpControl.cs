@@ -1,0 +1,82 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>Changes the chains of a guest that has no manager which knows them.</summary>
+sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
+{
+    public bool WaitsForVerdict => true;
+
+    public async Task FreezeAsync(bool frozen)
+    {
+        if (agent is null)
+        {
+            throw Refusal.Conflict("no guest agent is configured; specify its socket with 'spm guest watch --agent'");
+        }
+        var isSent = false;
+        try
+        {
+            // An agent that starts later would find the order to freeze in its channel.
+            if (frozen)
+            {
+                await agent.RunAsync("guest-ping");
+            }
+            isSent = true;
+            await agent.RunAsync(frozen ? "guest-fsfreeze-freeze" : "guest-fsfreeze-thaw");
+        }
+        catch (Exception failed) when (failed is QmpCommandException || failed is IOException && !isSent)
+        {
+            throw Refusal.Conflict(failed is QmpCommandException refused ? $"the guest agent refused: {refused.Description}" : failed.Message);
+        }
+    }
+
+    public Task SetRunningAsync(bool runs) => orders.RunAsync(runs ? "cont" : "stop");
+
+    public async Task<Func<Task>> PrepareOverlaysAsync(GuestTask task, IReadOnlyList<(LiveDisk Disk, DiskLayer Overlay)> overlays)
+    {
+        List<QmpAction> actions = [];
+        foreach (var (number, (disk, overlay)) in overlays.Index())
+        {
+            var node = $"{task.Name}-{number}";
+            await orders.RunAsync("blockdev-add", QemuDisk.Node(overlay, node, backing: null));
+            // The snapshot first: from there to the end of the transaction the guest's writes wait.
+            actions.Add(new("blockdev-snapshot", new { disk.Image.Node, Overlay = node }));
+            actions.AddRange(Checkpoints.Carry(disk.Image, disk.Image with { Node = node, SizeBytes = Math.Max(CowSizes.RoundCapacity(disk.Image.SizeBytes), disk.Top.Slot!.CapacityBytes), KeepsBitmaps = true, Bitmaps = [] }));
+        }
+        return () => orders.TransactAsync(actions);
+    }
+
+    public Task CommitAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond) => orders.RunAsync("block-commit", new
+    {
+        JobId = task.Name, Device = disk.Chain.Root, TopNode = disk.Chain.Images[depth].Node, BaseNode = disk.Chain.Images[depth + 1].Node,
+        // Otherwise QEMU writes this host's socket into the child's header.
+        BackingFile = depth > 0 ? disk.Volumes[depth + 1].Name : null,
+        Speed = bytesPerSecond, OnError = "stop", AutoFinalize = false, AutoDismiss = false,
+    });
+
+    /// <remarks>The upper image is right at every moment, so the job ends by itself.</remarks>
+    public Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond) => orders.RunAsync("block-stream", new
+    {
+        JobId = task.Name, Device = disk.Chain.Images[depth].Node, BaseNode = disk.Chain.Images.ElementAtOrDefault(depth + 2)?.Node,
+        BackingFile = disk.Volumes.ElementAtOrDefault(depth + 2)?.Name, Speed = bytesPerSecond, OnError = "stop",
+    });
+
+    public async Task MirrorAsync(GuestTask task, LiveDisk disk, DiskLayer target, long bytesPerSecond)
+    {
+        var node = $"{task.Name}-0";
+        await orders.RunAsync("blockdev-add", QemuDisk.Node(target, node, backing: null));
+        await orders.RunAsync("blockdev-mirror", new
+        {
+            JobId = task.Name, Device = disk.Chain.Root, Target = node, Sync = "full", Replaces = disk.Chain.Root == disk.Image.Node ? null : disk.Image.Node,
+            Speed = bytesPerSecond, OnSourceError = "stop", OnTargetError = "stop", AutoFinalize = false, AutoDismiss = false,
+        });
+    }
+
+    public Task CompleteAsync(BlockJob job) => orders.RunAsync("job-complete", new { job.Id });
+
+    public Task CancelAsync(BlockJob job) => orders.TryAsync("job-cancel", new { job.Id });
+}

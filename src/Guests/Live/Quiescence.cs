@@ -1,0 +1,79 @@
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>Freezes a guest's file systems for one moment, and thaws them whatever happens.</summary>
+static class Quiescence
+{
+    const int MostThaws = 30;
+
+    public static string Checked(string? wish) => (wish ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
+        : throw Refusal.Invalid("quiesce must be 'off', 'try' or 'must'.");
+
+    /// <param name="last">Done while the guest is frozen, just before the moment.</param>
+    public static async Task RunAsync(LiveHost host, GuestTask task, IGuestControl control, string wish, Func<Task> moment, Func<Task>? last = null)
+    {
+        try
+        {
+            var isFrozen = wish != "off" && await FreezeAsync(task, control, wish);
+            await host.AwaitCalmAsync(task.Note.Disks);
+            await (last?.Invoke() ?? Task.CompletedTask);
+            var began = host.Clock.GetTimestamp();
+            await moment();
+            task.Told = task.Told with { Frozen = isFrozen, PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1) };
+        }
+        finally
+        {
+            await TryThawAsync(task, control);
+        }
+    }
+
+    /// <summary>For as long as the guest is paused, and for a while once it runs.</summary>
+    public static async Task ThawAsync(LiveHost host, GuestTask task, LiveGuest guest)
+    {
+        for (var attempts = 0; task.Note.MustThaw && await TryThawAsync(task, await guest.ControlAsync()) is { } why; await host.PauseAsync(TimeSpan.FromSeconds(1)))
+        {
+            task.Waits($"guest '{guest.Name}' may still be frozen: {why}.");
+            attempts += await guest.Orders.RunStatusAsync() == "running" ? 1 : 0;
+            if (attempts == MostThaws || task.IsCancelled)
+            {
+                task.Told = task.Told with { Remark = $"{task.Told.Waits} Send guest-fsfreeze-thaw to its agent." };
+                host.Log.Warn(task.Told.Remark);
+                return;
+            }
+        }
+    }
+
+    /// <returns>Why the guest may still be frozen.</returns>
+    public static async Task<string?> TryThawAsync(GuestTask task, IGuestControl control)
+    {
+        try
+        {
+            if (task.Note.MustThaw)
+            {
+                await control.FreezeAsync(false);
+                task.Remember(task.Note with { MustThaw = false });
+            }
+            return null;
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            return failed.Message;
+        }
+    }
+
+    static async Task<bool> FreezeAsync(GuestTask task, IGuestControl control, string wish)
+    {
+        task.Keep(task.Note with { MustThaw = true });
+        try
+        {
+            await control.FreezeAsync(true);
+            return true;
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            task.Remember(task.Note with { MustThaw = failed is IOException });
+            return wish == "must" ? throw Refusal.Conflict($"guest '{task.Note.Guest}' cannot be frozen: {failed.Message}. Nothing was changed.") : false;
+        }
+    }
+}

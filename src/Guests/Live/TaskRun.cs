@@ -1,0 +1,143 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Guests.Live.Flows;
+using OvirtSpm.Monitor.Qmp;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>The life of one task: it starts, then settles until nothing of it is open. After a restart of the node it only settles.</summary>
+sealed class TaskRun(LiveHost host, GuestTask task)
+{
+    static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(1);
+
+    readonly LiveFlow flow = LiveFlow.Of(host, task);
+    bool hasLostGuest;
+
+    public static Refusal RefusalOf(Exception failed) => failed switch
+    {
+        Refusal refusal => refusal,
+        QmpCommandException => Refusal.Conflict($"{failed.Message}."),
+        IOException => Refusal.Unavailable($"{failed.Message.TrimEnd('.')}."),
+        _ => Refusal.Damaged($"a bug in this program stopped it: {failed.GetType().Name}: {failed.Message}"),
+    };
+
+    public async Task<VolumeReply> RunAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        task.Keep(task.Note);
+        try
+        {
+            await guest.Orders.RunAsync("blockdev-add", new { Driver = "null-co", NodeName = task.Name, ReadOnly = true });
+            foreach (var disk in asked is GuestWork.Migrate ? [] : disks)
+            {
+                await Checkpoints.GatherAsync(guest.Orders, disk.Chain.Images);
+            }
+            await flow.StartAsync(asked, guest, disks);
+        }
+        catch (Exception failed) when (!host.Ending.IsCancellationRequested)
+        {
+            task.Failure = RefusalOf(failed);
+        }
+        return await SettleAsync();
+    }
+
+    /// <exception cref="Refusal">It was taken back.</exception>
+    public async Task<VolumeReply> SettleAsync()
+    {
+        for (var pause = FirstPause; ; pause = pause < LongestPause ? 2 * pause : pause)
+        {
+            try
+            {
+                await SettleOnceAsync();
+                break;
+            }
+            catch (Exception later) when (!host.Ending.IsCancellationRequested)
+            {
+                // The first failures are those of a QEMU that ends.
+                if (pause > 2 * FirstPause && RefusalOf(later).Message is var why && why != task.Told.Waits)
+                {
+                    task.Waits(why);
+                    host.Log.Warn($"task {task.Id} ({task.Note.Kind}) is waiting: {why}");
+                }
+            }
+            await host.PauseAsync(pause);
+        }
+        if (!task.Note.IsDone && task.Told.Remark is null && Outcome() is { } outcome)
+        {
+            task.Told = task.Told with { Remark = outcome };
+        }
+        return task.Note.IsDone ? await flow.ResultAsync()
+            : throw task.Failure ?? Refusal.Unavailable(
+                $"the {task.Noun} was interrupted because the guest or its node stopped, and is rolled back.");
+    }
+
+    /// <summary>What became of work whose QEMU is gone: the error itself says only that the connection closed.</summary>
+    string? Outcome() => !hasLostGuest ? null : task.Note.Kind switch
+    {
+        "snapshot" => "The guest has exited. No snapshot was created, and the disk is intact.",
+        "backup" => "The guest has exited. No backup was created, and the disk is intact.",
+        "move" => "The guest has exited. The disk was not moved: it is intact in the source pool.",
+        "resize" => "The guest has exited. The disk keeps its size.",
+        _ => null,
+    };
+
+    async Task SettleOnceAsync()
+    {
+        host.Ending.ThrowIfCancellationRequested();
+        await flow.UnblockAsync();
+        var all = await host.Volumes.ReadAsync();
+        var pool = new PoolLook([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
+        var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();
+        var guest = await new GuestSearch(host).OfAsync(task, [.. involved.Select(volume => volume.Uuid)]);
+        hasLostGuest = guest is null;
+        if (guest is not null)
+        {
+            await Quiescence.TryThawAsync(task, await guest.ControlAsync());
+            await flow.SettleAsync(guest, pool);
+            guest.Watch.LookAnew();
+        }
+        var isDecided = await host.IsDecidedAsync(task);
+        if (isDecided)
+        {
+            task.Remember(task.Note with { IsDone = true });
+        }
+        if (guest is null)
+        {
+            await DeactivateAsync(involved, all);
+            await flow.AbandonAsync(pool);
+        }
+        if (isDecided || pool.Marked.Count > 0)
+        {
+            await host.AskSpmAsync(task, new LiveStep.End(guest is null ? LiveEnding.Abandoned : task.Note.Ending));
+            if (isDecided)
+            {
+                await host.DecideAsync(task, false);
+            }
+        }
+        if (guest is not null)
+        {
+            await Quiescence.ThawAsync(host, task, guest);
+            await guest.Orders.TryAsync("blockdev-del", new { NodeName = task.Name });
+        }
+        host.Notes.Remove(task.Id);
+    }
+
+    /// <summary>The disks of a guest that has ended: their chains change, so the next guest needs new options anyway.</summary>
+    async Task DeactivateAsync(List<VolumeInfo> involved, IReadOnlyList<VolumeInfo> all)
+    {
+        var active = involved.SelectMany(volume => SnapshotList.Above(volume, all).Prepend(volume).Reverse()).DistinctBy(volume => volume.Uuid).Where(volume => host.Find(volume.Uuid) is not null).ToList();
+        foreach (var volume in active)
+        {
+            if (await host.Volumes.IsOpenAsync(volume.Uuid))
+            {
+                throw Refusal.Conflict(
+                    $"a program that this node does not watch has volume {volume.Name} open. Stop it, or watch it with 'spm guest watch'.");
+            }
+        }
+        foreach (var volume in active.Where(volume => host.Find(volume.Uuid) is not null))
+        {
+            host.Ending.ThrowIfCancellationRequested();
+            await host.Node().DeactivateAsync(volume.Name);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+using System.Xml.Linq;
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Monitor.Orders;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>Has libvirt change the chains of its guest, so that the domain's XML follows.</summary>
+/// <remarks>Source: libvirt 9.0. It calls an image's node <c>libvirt-INDEX-format</c>, and a job <c>KIND-TARGET-NODE</c>.</remarks>
+sealed class VirshControl(Guid domain) : IGuestControl
+{
+    public bool WaitsForVerdict => false;
+
+    public async Task FreezeAsync(bool frozen)
+    {
+        if (!(await DevicesAsync()).Elements("channel").Elements("target").Any(target => (string?)target.Attribute("name") == "org.qemu.guest_agent.0" && (string?)target.Attribute("state") == "connected"))
+        {
+            throw Refusal.Conflict("libvirt has no guest agent connected");
+        }
+        try
+        {
+            await RunAsync(frozen ? "domfsfreeze" : "domfsthaw");
+        }
+        catch (Refusal failed)
+        {
+            throw new IOException(failed.Message, failed);
+        }
+    }
+
+    public Task SetRunningAsync(bool runs) => RunAsync(runs ? "resume" : "suspend");
+
+    public async Task<Func<Task>> PrepareOverlaysAsync(GuestTask task, IReadOnlyList<(LiveDisk Disk, DiskLayer Overlay)> overlays)
+    {
+        var devices = await DevicesAsync();
+        RefuseUnsorted([.. devices.Elements("disk")]);
+        var wanted = overlays.ToDictionary(one => TargetOf(devices, one.Disk), one => LibvirtDisk.Target(one.Overlay));
+        var disks = new XElement("disks");
+        foreach (var target in devices.Elements("disk").Select(TargetOf))
+        {
+            var disk = wanted.GetValueOrDefault(target) ?? new XElement("disk");
+            disk.Add(new XAttribute("name", target), new XAttribute("snapshot", wanted.ContainsKey(target) ? "external" : "no"));
+            disks.Add(disk);
+        }
+        return () => RunAsync("snapshot-create", new XElement("domainsnapshot", disks), "--disk-only", "--reuse-external", "--no-metadata", "--atomic", "--xmlfile");
+    }
+
+    public async Task CommitAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond)
+    {
+        var target = await NoteJobAsync(task, "commit", disk);
+        await RunAsync("blockcommit", [target, "--base", Layer(target, disk, depth + 1), depth == 0 ? "--active" : $"--top={Layer(target, disk, depth)}", .. Speed(bytesPerSecond)]);
+    }
+
+    public async Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond)
+    {
+        var target = depth == 0 ? await NoteJobAsync(task, "pull", disk) : throw Refusal.Unsupported(
+            "libvirt can only pull into the volume that the guest writes to. Omit --pull.");
+        await RunAsync("blockpull", [target, .. disk.Volumes.Count > 2 ? ["--base", Layer(target, disk, 2)] : Array.Empty<string>(), .. Speed(bytesPerSecond)]);
+    }
+
+    public async Task MirrorAsync(GuestTask task, LiveDisk disk, DiskLayer target, long bytesPerSecond)
+    {
+        var copy = LibvirtDisk.Target(target);
+        copy.Add(new XElement("backingStore"));
+        await RunAsync("blockcopy", copy, [await NoteJobAsync(task, "copy", disk), "--reuse-external", "--transient-job", .. Speed(bytesPerSecond), "--xml"]);
+    }
+
+    public Task CompleteAsync(BlockJob job) => RunAsync("blockjob", job.Id.Split('-')[1], "--pivot");
+
+    public Task CancelAsync(BlockJob job) => RunAsync("blockjob", job.Id.Split('-')[1], "--abort");
+
+    /// <summary>libvirt 9.0 pairs the disks of a snapshot with those of the guest by their place in a sorted copy of the XML.</summary>
+    /// <remarks>A definition in which only some disks name their bus is not sorted until it is read again.</remarks>
+    static void RefuseUnsorted(List<XElement> disks)
+    {
+        var sorted = disks.GroupBy(disk => (string?)disk.Element("target")?.Attribute("bus")).SelectMany(bus => bus.OrderBy(disk => TargetOf(disk).Length).ThenBy(TargetOf, StringComparer.Ordinal));
+        if (!sorted.SequenceEqual(disks))
+        {
+            throw Refusal.Conflict(
+                $"libvirt has this guest's disks out of order ({string.Join(", ", disks.Select(TargetOf))}), "
+                + "and would put a snapshot on the wrong one. It sorts them when the guest is restarted.");
+        }
+    }
+
+    static string[] Speed(long bytesPerSecond) => ["--bandwidth", $"{bytesPerSecond}", "--bytes"];
+
+    static string Layer(string target, LiveDisk disk, int depth) => $"{target}[{IndexOf(disk.Chain.Images[depth])}]";
+
+    static string? IndexOf(OpenImage image) => image.Node.Split('-') is ["libvirt", var index, _] ? index : null;
+
+    static string TargetOf(XElement disk) => (string?)disk.Element("target")?.Attribute("dev") ?? "";
+
+    static string TargetOf(XElement devices, LiveDisk disk) =>
+        devices.Elements("disk").Where(one => IndexOf(disk.Image) is { } index && (string?)one.Element("source")?.Attribute("index") == index).Select(TargetOf).FirstOrDefault()
+        ?? throw Refusal.Conflict($"libvirt does not know volume {disk.Top.Name} as a disk of this guest. "
+            + "Attach it as printed by 'spm volume activate --print libvirt'.");
+
+    /// <returns>What libvirt calls the disk.</returns>
+    async Task<string> NoteJobAsync(GuestTask task, string kind, LiveDisk disk)
+    {
+        var target = TargetOf(await DevicesAsync(), disk);
+        task.Keep(task.Note with { Job = $"{kind}-{target}-" });
+        return target;
+    }
+
+    async Task<XElement> DevicesAsync() => XElement.Parse(await RunAsync("dumpxml")).Element("devices") ?? new XElement("devices");
+
+    /// <param name="arguments">The last one takes the file.</param>
+    async Task RunAsync(string verb, XElement document, params string[] arguments)
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(file, $"{document}");
+            await RunAsync(verb, [.. arguments, file]);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    Task<string> RunAsync(string verb, params string[] arguments) => HostTool.RunAsync("libvirt-clients", "virsh", [verb, $"{domain}", .. arguments]);
+}

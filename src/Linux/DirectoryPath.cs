@@ -1,0 +1,26 @@
+using System.Runtime.InteropServices;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Linux;
+
+static class DirectoryPath
+{
+    /// <summary>As the kernel has it: whole, with no link on the way.</summary>
+    /// <exception cref="Refusal">It cannot be opened.</exception>
+    public static string Real(string directory)
+    {
+        var descriptor = Libc.open(directory, Libc.O_RDONLY | Libc.O_CLOEXEC, 0);
+        if (descriptor < 0)
+        {
+            throw Refusal.Unavailable($"{directory} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+        }
+        try
+        {
+            return new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? Path.GetFullPath(directory);
+        }
+        finally
+        {
+            _ = Libc.close(descriptor);
+        }
+    }
+}

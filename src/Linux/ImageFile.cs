@@ -1,0 +1,94 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Linux;
+
+/// <summary>A regular file as a disk image: read to its last byte, which need not end a sector.</summary>
+public sealed class ImageFile : IImageFile
+{
+    readonly SafeFileHandle handle;
+    readonly string path;
+    readonly DateTime written;
+
+    ImageFile(string path, SafeFileHandle handle) =>
+        (this.path, this.handle, SizeBytes, written) = (path, handle, RandomAccess.GetLength(handle), File.GetLastWriteTimeUtc(handle));
+
+    public long SizeBytes { get; }
+
+    /// <exception cref="Refusal">Neither a file nor a block device.</exception>
+    /// <exception cref="IOException">It is not there, or may not be read.</exception>
+    public static IImageFile Open(string path)
+    {
+        try
+        {
+            // What it is, before it is opened: opening a pipe would hang.
+            if (!DeviceOpening.IsBlockDevice(path))
+            {
+                return new ImageFile(path, OpenUnlocked(path));
+            }
+            return ImageDevice.Open(path);
+        }
+        catch (DeviceRefusedException refused)
+        {
+            throw new Refusal(RefusalCode.Conflict, refused.Message);
+        }
+    }
+
+    /// <summary>Opens a file for reading without the flock that .NET takes: on NFS that locks every byte, as a writer does.</summary>
+    /// <exception cref="IOException">It cannot be opened.</exception>
+    internal static SafeFileHandle OpenUnlocked(string path)
+    {
+        if (Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC, 0) is >= 0 and var descriptor)
+        {
+            return new SafeFileHandle(descriptor, ownsHandle: true);
+        }
+        var errno = Marshal.GetLastPInvokeError();
+        var why = $"{path} cannot be opened: {Errno.Text(errno)}.";
+        throw errno switch
+        {
+            Errno.ENOENT => new FileNotFoundException($"Could not find file '{path}'.", path),
+            Errno.EACCES => new UnauthorizedAccessException(why),
+            _ => new IOException(why, errno),
+        };
+    }
+
+    public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
+    {
+        for (var done = 0; done < buffer.Length;)
+        {
+            var count = RandomAccess.Read(handle, buffer.Span[done..], offsetBytes + done);
+            done += count > 0 ? count : throw new IOException(
+                $"{path} was truncated while being read: {buffer.Length - done} bytes at {offsetBytes + done} are missing.");
+        }
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Holes of a sparse file. A file system that knows none answers "data" for all of it.</summary>
+    public (bool IsData, long EndBytes) RunAt(long offsetBytes)
+    {
+        var descriptor = (int)handle.DangerousGetHandle();
+        var data = Libc.lseek(descriptor, offsetBytes, Libc.SEEK_DATA);
+        if (data > offsetBytes)
+        {
+            return (false, Math.Min(data, SizeBytes));
+        }
+        if (data < 0)
+        {
+            // Nothing but a hole up to the end, or a file system that cannot tell.
+            var hole = Marshal.GetLastPInvokeError() == Errno.ENXIO;
+            return (!hole, SizeBytes);
+        }
+        var end = Libc.lseek(descriptor, offsetBytes, Libc.SEEK_HOLE);
+        return (true, end > offsetBytes ? Math.Min(end, SizeBytes) : SizeBytes);
+    }
+
+    public bool TryKeepWritersAway() => ImageLocks.TryKeepWritersAway(handle);
+
+    public bool HasChanged => RandomAccess.GetLength(handle) != SizeBytes || File.GetLastWriteTimeUtc(handle) != written;
+
+    public string Edition => $"{SizeBytes} bytes of {written:O}";
+
+    public void Dispose() => handle.Dispose();
+}

@@ -1,0 +1,41 @@
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Linux.Processes;
+
+/// <summary>A group of this host whose members may open sockets of the node.</summary>
+/// <param name="option">Names the group; for people.</param>
+sealed class SocketGroup(string name, string option)
+{
+    const UnixFileMode ForGroup = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+
+    /// <exception cref="Refusal">This host has no such group.</exception>
+    uint Id => Groups.Find(name) ?? throw Refusal.Invalid($"group '{name}' does not exist on this host. Create it, or correct {option}.");
+
+    /// <exception cref="Refusal">As above.</exception>
+    /// <exception cref="UnauthorizedAccessException">The socket cannot be given to the group.</exception>
+    public void AdmitTo(string socket)
+    {
+        Give(socket);
+        File.SetUnixFileMode(socket, ForGroup);
+    }
+
+    /// <summary>Lets the group reach what is in a directory, and nobody see what that is.</summary>
+    public void AdmitThrough(string directory)
+    {
+        Give(directory);
+        File.SetUnixFileMode(directory, File.GetUnixFileMode(directory) | UnixFileMode.GroupExecute);
+        LetThrough(Path.GetDirectoryName(directory)!);
+    }
+
+    /// <summary>Of a directory that holds nothing but sockets and directories of sockets.</summary>
+    public static void LetThrough(string directory) =>
+        File.SetUnixFileMode(directory, File.GetUnixFileMode(directory) | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute);
+
+    void Give(string path)
+    {
+        if (Native.chown(path, Native.geteuid(), Id) != 0)
+        {
+            throw new UnauthorizedAccessException($"{path} cannot be assigned to the group '{name}'");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
+using System.Threading.Tasks.Sources;
+
+namespace OvirtSpm.Linux.Rings;
+
+/// <summary>The reading half of a <see cref="RingStream"/>: small reads out of one buffer, large ones straight to their place. Only for the ring's thread.</summary>
+sealed class RingReceiver(Ring ring, int descriptor) : IValueTaskSource<int>, IRingCall
+{
+    readonly byte[] incoming = GC.AllocateUninitializedArray<byte>(RingStream.BufferBytes, pinned: true);
+    ManualResetValueTaskSourceCore<int> read;
+    Memory<byte> unread, wanted;
+    MemoryHandle pinned;
+    long ticket;
+    int result;
+
+    /// <summary>The last call got less than it asked for.</summary>
+    bool isEmptied;
+
+    /// <summary>Stays from one read to the next: all reads of a connection have the same token.</summary>
+    CancellationTokenRegistration watch;
+    CancellationToken watched;
+
+    bool IsLarge => wanted.Length >= RingStream.LargeBytes;
+
+    int AskedBytes => IsLarge ? wanted.Length : incoming.Length;
+
+    Action Deliver => field ??= Received;
+
+    public unsafe ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancel)
+    {
+        cancel.ThrowIfCancellationRequested();
+        wanted = buffer;
+        if (!unread.IsEmpty)
+        {
+            return new(Take());
+        }
+        if (cancel != watched)
+        {
+            watch.Unregister();
+            (watched, watch) = (cancel, cancel.UnsafeRegister(_ => ring.TryPost(Cancel), null));
+        }
+        pinned = IsLarge ? buffer.Pin() : new(Unsafe.AsPointer(ref incoming[0]));
+        read.Reset();
+        ticket = ring.Call(
+            new()
+            {
+                Code = RingAbi.IORING_OP_RECV, Descriptor = descriptor, Address = (long)pinned.Pointer, LengthBytes = AskedBytes,
+                // The device gets its request only after a try in vain would have ended.
+                Hints = isEmptied && ring.IsModern ? RingAbi.IORING_RECVSEND_POLL_FIRST : default,
+            },
+            this);
+        return new(this, read.Version);
+    }
+
+    int IValueTaskSource<int>.GetResult(short token) => read.GetResult(token);
+
+    ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => read.GetStatus(token);
+
+    void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        read.OnCompleted(continuation, state, token, flags);
+
+    /// <summary>Answers first: the client makes its next requests while these are begun.</summary>
+    void IRingCall.Returned(int returned)
+    {
+        (result, isEmptied) = (returned, returned < AskedBytes);
+        ring.Defer(Deliver);
+    }
+
+    void Cancel()
+    {
+        if (watched.IsCancellationRequested)
+        {
+            ring.Cancel(ticket);
+        }
+    }
+
+    void Received()
+    {
+        pinned.Dispose();
+        if (result < 0)
+        {
+            read.SetException(watched.IsCancellationRequested ? new OperationCanceledException(watched) : RingStream.Failure(-result));
+            return;
+        }
+        unread = IsLarge ? default : incoming.AsMemory(0, result);
+        read.SetResult(IsLarge ? result : Take());
+    }
+
+    int Take()
+    {
+        var count = Math.Min(wanted.Length, unread.Length);
+        unread[..count].CopyTo(wanted);
+        unread = unread[count..];
+        return count;
+    }
+}

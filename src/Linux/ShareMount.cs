@@ -1,0 +1,85 @@
+using System.Text.RegularExpressions;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Linux;
+
+/// <summary>What a directory lies on, as the kernel has it mounted: whether the locks of one host there are seen by the others.</summary>
+/// <param name="Point">Where it is mounted.</param>
+/// <param name="FileSystem">Its type, e.g. <c>nfs4</c>.</param>
+/// <param name="Source">A device, or <c>SERVER:/PATH</c>.</param>
+sealed partial record ShareMount(string Point, string FileSystem, string Source, IReadOnlyList<string> Options)
+{
+    /// <summary>Of one machine alone: no other host can come.</summary>
+    static readonly HashSet<string> Local = ["ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "zfs", "bcachefs", "tmpfs", "overlay"];
+
+    /// <summary>Of the kernel's module, off by default.</summary>
+    const string LostLocks = "/sys/module/nfs/parameters/recover_lost_locks";
+
+    bool IsNfs => FileSystem is "nfs" or "nfs4";
+
+    /// <summary>As oVirt calls the kind of a domain there.</summary>
+    /// <param name="oneHost">No other host will use the domain, whatever it lies on.</param>
+    public string TypeFor(bool oneHost) => oneHost || Local.Contains(FileSystem) ? "LOCALFS" : IsNfs ? "NFS" : "POSIXFS";
+
+    /// <summary>As this host has it.</summary>
+    /// <exception cref="Refusal">It cannot be opened, or something should be mounted there, and is not.</exception>
+    public static ShareMount Of(string directory)
+    {
+        var mount = Of(DirectoryPath.Real(directory), File.ReadLines("/proc/self/mountinfo"), File.Exists("/etc/fstab") ? File.ReadLines("/etc/fstab") : []);
+        return mount.IsNfs && File.Exists(LostLocks) && File.ReadAllText(LostLocks).Trim() is not ("N" or "0") ? mount with { Options = [.. mount.Options, "recover_lost_locks"] } : mount;
+    }
+
+    /// <param name="directory">Whole path, links resolved.</param>
+    /// <param name="mountInfo">Lines of <c>/proc/self/mountinfo</c>.</param>
+    /// <param name="fstab">Lines of <c>/etc/fstab</c>.</param>
+    /// <exception cref="Refusal">Something should be mounted there, and is not.</exception>
+    public static ShareMount Of(string directory, IEnumerable<string> mountInfo, IEnumerable<string> fstab)
+    {
+        // A later mount hides an earlier one at the same place.
+        var mounts = mountInfo.Select(Parse).OfType<ShareMount>().ToList();
+        var missing = fstab.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+            .Where(words => words.Length >= 3 && !words[0].StartsWith('#') && words[1].StartsWith('/') && words[1] != "/").Select(words => Plain(words[1]).TrimEnd('/'))
+            .FirstOrDefault(point => IsBelow(directory, point) && !mounts.Exists(mount => mount.Point == point));
+        if (missing is not null)
+        {
+            throw Refusal.Unavailable($"{directory}: /etc/fstab lists a file system for {missing}, but it is not mounted: "
+                + $"the domain would be stored on the underlying disk. Run 'mount {missing}', then try again.");
+        }
+        return mounts.Where(mount => IsBelow(directory, mount.Point)).Select((mount, at) => (mount, at)).OrderBy(one => one.mount.Point.Length).ThenBy(one => one.at).Select(one => one.mount).LastOrDefault()
+            ?? throw Refusal.Unavailable($"{directory}: the kernel lists no mount that contains it. "
+                + "In a chroot, make the root a mount point first: 'mount --bind ROOT ROOT'.");
+    }
+
+    /// <summary>A host whose locks nobody else sees could write beside another one.</summary>
+    /// <returns>Null when locks are for all hosts, or no other host can come.</returns>
+    public string? WhyNotShared() =>
+        Local.Contains(FileSystem) ? null
+        : !IsNfs ? $"it is on {FileSystem}, whose locks are not known to exclude other hosts"
+        : Options.Any(option => option is "nolock"
+            || (option.StartsWith("local_lock=", StringComparison.Ordinal) && option != "local_lock=none"))
+            ? "it is mounted with locks that apply to this host only (nolock, local_lock)"
+        : Options.Contains("recover_lost_locks") ? $"this host reclaims lost locks ({LostLocks}), which allows late writes"
+        : Options.FirstOrDefault(option => option.StartsWith("vers=", StringComparison.Ordinal)) is not { } version ? null
+        : !version.StartsWith("vers=4", StringComparison.Ordinal)
+            ? $"it is mounted with NFS {version[5..]}, whose server does not release the locks of a host that is down"
+        : version is "vers=4" or "vers=4.0" ? "it is mounted with NFS 4.0, whose server may execute a retransmitted request twice; "
+            + "4.1 and later do not"
+        : null;
+
+    static bool IsBelow(string directory, string point) => point == "/" || directory == point || directory.StartsWith(point + "/", StringComparison.Ordinal);
+
+    /// <summary><c>36 35 0:52 /root /point rw,noatime shared:1 - nfs4 server:/path rw,vers=4.2</c></summary>
+    static ShareMount? Parse(string line)
+    {
+        var words = line.Split(' ');
+        var dash = Array.IndexOf(words, "-");
+        return dash < 6 || words.Length < dash + 4 ? null
+            : new ShareMount(Plain(words[4]), words[dash + 1], Plain(words[dash + 2]), [.. words[5].Split(','), .. words[dash + 3].Split(',')]);
+    }
+
+    /// <summary>Blanks and the like stand there as \040.</summary>
+    static string Plain(string word) => Octal().Replace(word, code => $"{(char)Convert.ToInt32(code.Groups[1].Value, 8)}");
+
+    [GeneratedRegex(@"\\([0-7]{3})")]
+    private static partial Regex Octal();
+}

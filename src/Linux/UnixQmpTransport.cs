@@ -1,0 +1,28 @@
+using System.Net.Sockets;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Linux;
+
+/// <summary>The way to one QEMU's monitor: its Unix socket.</summary>
+sealed class UnixQmpTransport(string path) : IQmpTransport
+{
+    public string Name => path;
+
+    public async ValueTask<Stream> ConnectAsync(CancellationToken stop)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), stop);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch (Exception failed) when (failed is SocketException or ArgumentException)
+        {
+            socket.Dispose();
+            var why = failed is SocketException { SocketErrorCode: SocketError.AddressNotAvailable } ? "the socket does not exist"
+                : failed.Message;
+            throw new IOException($"cannot connect to QEMU on {path}: {why}. "
+                + $"Check that it is running with -qmp unix:{path},server=on,wait=off, and that no other client is connected.", failed);
+        }
+    }
+}

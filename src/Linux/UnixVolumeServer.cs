@@ -1,0 +1,64 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using OvirtSpm.DataPath;
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Linux.Rings;
+
+namespace OvirtSpm.Linux;
+
+/// <summary>Serves exports on Unix sockets, with memory that direct I/O takes as it is.</summary>
+sealed class UnixVolumeServer : IVolumeServer
+{
+    static readonly NbdServerOptions options = new() { Memory = AlignedBufferPool.Shared };
+
+    /// <summary>Whether it is kept who has a socket open: guests do, for longer than a node lives.</summary>
+    public bool KeepsClients { get; init; }
+
+    /// <summary>Whose members may open the sockets; null for nobody but this user.</summary>
+    public SocketGroup? Guests { get; init; }
+
+    /// <summary>Each connection gets a thread with an io_uring.</summary>
+    public bool UsesRings { get; init; }
+
+    /// <summary>Told when a connection gets none after all, and why.</summary>
+    public Action<string>? NoRing { get; init; }
+
+    public ILogger Log { get; init; } = NullLogger.Instance;
+
+    public IServedVolume Serve(string socketPath, INbdExport export)
+    {
+        var clients = KeepsClients ? new SocketClients(socketPath) : null;
+        var own = options with
+        {
+            ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo,
+            StreamOf = StreamOf, Logger = Log,
+        };
+        return new Served(NbdServer.Start(socketPath, export, own), clients);
+    }
+
+    public bool IsAwaited(string socketPath) => new SocketClients(socketPath).Describe([]).Count > 0;
+
+    public Stream StreamOf(Socket socket)
+    {
+        try
+        {
+            return UsesRings ? new RingStream(socket) : new NetworkStream(socket);
+        }
+        catch (IOException refused)
+        {
+            NoRing?.Invoke(refused.Message);
+            return new NetworkStream(socket);
+        }
+    }
+
+    sealed class Served(NbdServer server, SocketClients? clients) : IServedVolume
+    {
+        public string SocketPath => server.SocketPath;
+
+        public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => clients?.Describe(await server.ClientsAsync(patience)) ?? [];
+
+        public ValueTask DisposeAsync() => server.DisposeAsync();
+    }
+}

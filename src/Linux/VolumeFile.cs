@@ -1,0 +1,96 @@
+using System.Runtime.InteropServices;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.Linux;
+
+/// <summary>The file of a volume, open for direct I/O.</summary>
+internal sealed unsafe class VolumeFile : IOpenFile
+{
+    /// <summary>qemu-img keeps eight requests in flight.</summary>
+    const int Threads = 4;
+
+    readonly DeviceHandle handle;
+    readonly DirectBlockDevice device;
+    bool isLocked;
+
+    VolumeFile(DeviceHandle handle, DirectBlockDevice device)
+    {
+        (this.handle, this.device) = (handle, device);
+        Data = device.OpenLane("volume", Threads);
+    }
+
+    public IDataDevice Data { get; }
+
+    /// <exception cref="IOException">It is no regular file, or cannot be opened.</exception>
+    public static VolumeFile Open(string path, bool readOnly, int sectorSize, long mostBytes)
+    {
+        DeviceHandle? handle = null;
+        try
+        {
+            // A link would lead to what is not the domain's: its name and what was opened have to be one file.
+            FileStatus named, status;
+            if (Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW, Libc.STATX_BASIC_STATS, &named) == 0 && (named.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+            {
+                throw new IOException($"{path} is not a regular file.");
+            }
+            handle = DeviceOpening.OpenHandle(path, readOnly);
+            if (Libc.statx(handle.Descriptor, "", Libc.AT_EMPTY_PATH, Libc.STATX_BASIC_STATS, &status) != 0 || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG || status.Inode != named.Inode)
+            {
+                throw new IOException($"{path} is not a regular file, or has just been replaced.");
+            }
+            var bytes = (Math.Max((long)status.Size, mostBytes) + sectorSize - 1) / sectorSize * sectorSize;
+            return new VolumeFile(handle, new DirectBlockDevice(
+                handle, path, new DeviceGeometry(false, sectorSize, bytes, ZeroIsFast: true) { Grows = true }, readOnly));
+        }
+        catch (DeviceRefusedException refused)
+        {
+            throw new IOException(refused.Message, refused);
+        }
+        catch
+        {
+            handle?.Dispose();
+            throw;
+        }
+    }
+
+    public bool TryLock() => isLocked = device.TryLockRange(ImageLocks.First, ImageLocks.Length);
+
+    public bool IsLockedByOthers() => ImageLocks.IsAnyTaken(handle);
+
+    public Task ResizeAsync(long sizeBytes) => device.UseAsync(descriptor => Libc.ftruncate(descriptor, sizeBytes) != 0 || Libc.fsync(descriptor) != 0
+        ? throw new IOException(
+            $"{device.Path} cannot be resized to {sizeBytes} bytes: {Errno.Text(Marshal.GetLastPInvokeError())}.") : true);
+
+    public Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync() => device.UseAsync<IReadOnlyList<(long, long)>>(descriptor =>
+    {
+        var found = new List<(long, long)>();
+        for (var at = 0L; ;)
+        {
+            var data = Libc.lseek(descriptor, at, Libc.SEEK_DATA);
+            if (data < 0)
+            {
+                return Marshal.GetLastPInvokeError() is var errno and not Errno.ENXIO ? throw new IOException(
+                    $"{device.Path}: its data extents cannot be read: {Errno.Text(errno)}.", errno) : found;
+            }
+            at = Libc.lseek(descriptor, data, Libc.SEEK_HOLE);
+            if (at <= data)
+            {
+                throw new IOException(
+                    $"{device.Path}: the end of its data cannot be determined: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+            }
+            found.Add((data, at - data));
+        }
+    });
+
+    public Task WhenWritesReturnedAsync() => device.WhenWritesReturnedAsync();
+
+    public void Dispose()
+    {
+        // The threads of the lane keep the file open for a moment, and whoever was told that the work is done may start a guest in it.
+        if (isLocked && device.OutstandingWrites == 0)
+        {
+            device.UnlockRange(ImageLocks.First, ImageLocks.Length);
+        }
+        device.Dispose();
+    }
+}

@@ -1,0 +1,105 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace OvirtSpm.Linux.Watchdogs;
+
+/// <summary><c>/dev/watchdog</c>.</summary>
+/// <remarks>
+/// Source: the kernel's Documentation/watchdog/watchdog-api.rst and Documentation/ABI/testing/sysfs-class-watchdog; numbers checked by
+/// LibcAbiTests.
+/// </remarks>
+/// <param name="sysfs">Where the kernel describes its watchdogs.</param>
+public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/watchdog") : IWatchdogFile
+{
+    /// <summary>Of <c>/dev/watchdog</c>, a second name of <c>watchdog0</c> that has no description of its own.</summary>
+    public const string FirstWatchdog = "10:130";
+
+    int descriptor = -1;
+
+    public string Path => path;
+
+    public bool IsUnstoppable
+    {
+        get
+        {
+            FileStatus status;
+            return Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) == 0 && HasNoWayOut(sysfs, $"{status.DeviceMajor}:{status.DeviceMinor}");
+        }
+    }
+
+    public void Open()
+    {
+        descriptor = Libc.open(path, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
+        if (descriptor < 0)
+        {
+            throw Failed("opening", Marshal.GetLastPInvokeError());
+        }
+    }
+
+    public (uint Options, string Identity) Support()
+    {
+        WatchdogInfo info = default;
+        Call(Libc.WDIOC_GETSUPPORT, "WDIOC_GETSUPPORT", &info);
+        var identity = new ReadOnlySpan<byte>(info.Identity, 32);
+        var end = identity.IndexOf((byte)0);
+        return (info.Options, Encoding.UTF8.GetString(end < 0 ? identity : identity[..end]));
+    }
+
+    public TimeSpan SetTimeout(TimeSpan timeout)
+    {
+        var seconds = (int)timeout.TotalSeconds;
+        Call(Libc.WDIOC_SETTIMEOUT, "WDIOC_SETTIMEOUT", &seconds);
+        // What it says it took and what it says it has should agree; drivers that do not round there round here.
+        var has = seconds;
+        Call(Libc.WDIOC_GETTIMEOUT, "WDIOC_GETTIMEOUT", &has);
+        return TimeSpan.FromSeconds(Math.Max(seconds, has));
+    }
+
+    public void SetPretimeout(TimeSpan before)
+    {
+        var seconds = (int)before.TotalSeconds;
+        Call(Libc.WDIOC_SETPRETIMEOUT, "WDIOC_SETPRETIMEOUT", &seconds);
+    }
+
+    public void KeepAlive()
+    {
+        var ignored = 0;
+        Call(Libc.WDIOC_KEEPALIVE, "WDIOC_KEEPALIVE", &ignored);
+    }
+
+    public void MagicClose()
+    {
+        var magic = (byte)'V';
+        var written = Libc.write(descriptor, &magic, 1);
+        var error = Marshal.GetLastPInvokeError();
+        _ = Libc.close(descriptor);
+        descriptor = -1;
+        if (written != 1)
+        {
+            throw Failed("writing the magic byte to", error);
+        }
+    }
+
+    /// <param name="number"><c>MAJOR:MINOR</c>: a link or a name of udev's may lead to the device.</param>
+    public static bool HasNoWayOut(string sysfs, string number) => Attribute(sysfs, number, "nowayout") == "1";
+
+    /// <summary>A program has opened it, and only one can.</summary>
+    public static bool IsActive(string number, string sysfs = "/sys/class/watchdog") => Attribute(sysfs, number, "state") == "active";
+
+    static string? Attribute(string sysfs, string number, string name)
+    {
+        var described = number == FirstWatchdog ? System.IO.Path.Combine(sysfs, "watchdog0")
+            : Directory.Exists(sysfs) ? Directory.EnumerateDirectories(sysfs).FirstOrDefault(device => Sysfs.Text($"{device}/dev") == number) : null;
+        return described is null ? null : Sysfs.Text($"{described}/{name}");
+    }
+
+    void Call(nuint request, string name, void* argument)
+    {
+        if (Libc.ioctl(descriptor, request, argument) < 0)
+        {
+            throw Failed($"{name} on", Marshal.GetLastPInvokeError());
+        }
+    }
+
+    IOException Failed(string what, int error) => new($"{what} {path} failed: {Marshal.GetPInvokeErrorMessage(error)} (errno {error})");
+}

@@ -1,0 +1,227 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Leases;
+
+namespace OvirtSpm.Linux.Watchdogs;
+
+/// <summary>The machine's watchdog through the daemon wdmd, which shares it with sanlock and others.</summary>
+/// <remarks>
+/// wdmd feeds the device as long as no client's expiry time has passed, and the device fires its fire timeout after it was fed last.
+/// Up to 3.8.5 it has the device open from its start, with 60 s. Later ones open it when the first client asks, with the time that one asks
+/// for, and close it after the last client: one that only holds on is guarded by nothing. So the device is asked for, and believed in only
+/// when wdmd says that it was fed just now.
+/// A client that goes away while it holds on keeps its expiry time: unlike a device of our own, what a killed node left armed cannot be
+/// taken back, and the machine is reset. sanlock behaves the same.
+/// </remarks>
+/// <param name="name">As wdmd's own log shows it.</param>
+public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bootClock, ILogger log) : IWatchdog, IDisposable
+{
+    public const string DefaultSocket = "/run/wdmd/wdmd.sock";
+
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    readonly Lock gate = new();
+    LeaseTiming? timing;
+    Socket? held;
+
+    public bool IsUnsafe => false;
+
+    public string Name => "wdmd";
+
+    public bool IsArmed
+    {
+        get
+        {
+            lock (gate)
+            {
+                return held is not null;
+            }
+        }
+    }
+
+    public string? Prepare(LeaseTiming timing)
+    {
+        lock (gate)
+        {
+            this.timing = timing;
+            try
+            {
+                // Closed again at once: wdmd closes the device, too, if nobody else needs it.
+                using var daemon = Connect();
+                // Fed at some time is enough here: where wdmd stopped because of a client that died, this machine is about to be reset, and its guests
+                // are served until then.
+                return OpenDevice(daemon, timing, fedWithin: TimeSpan.MaxValue);
+            }
+            catch (SocketException failed)
+            {
+                return $"wdmd does not respond at {socketPath}: {failed.Message}. Start wdmd, or choose another --watchdog";
+            }
+        }
+    }
+
+    public string? Feed(TimeSpan expiresAt)
+    {
+        lock (gate)
+        {
+            try
+            {
+                if (held is not null)
+                {
+                    Tell(held, expiresAt);
+                    return null;
+                }
+            }
+            catch (SocketException failed)
+            {
+                // Another wdmd knows nothing of this client, and may have stopped the device when it started.
+                log.Warn($"the connection to wdmd was lost: {failed.Message}. Reconnecting");
+                held!.Dispose();
+                held = null;
+            }
+            try
+            {
+                return Hold(expiresAt);
+            }
+            catch (SocketException failed)
+            {
+                log.Warn($"wdmd could not be notified: {failed.Message}");
+                return failed.Message;
+            }
+        }
+    }
+
+    public void Disarm()
+    {
+        lock (gate)
+        {
+            if (held is null)
+            {
+                return;
+            }
+            try
+            {
+                held.Send(WdmdMessage.Of(WdmdMessage.Live));
+                held.Send(WdmdMessage.Of(WdmdMessage.LetGo));
+                // Nothing but this is answered, and messages are taken in order. wdmd looks for a connection that was closed before it
+                // reads what is left in it: closed without waiting, we would be a client that died while it held on.
+                AskStatus(held);
+            }
+            catch (SocketException failed)
+            {
+                log.Fail($"wdmd could not be notified that no writes are outstanding, and may reset this host: {failed.Message}");
+            }
+            held.Dispose();
+            held = null;
+        }
+    }
+
+    public void Dispose() => Disarm();
+
+    string? Hold(TimeSpan expiresAt)
+    {
+        var daemon = Connect();
+        try
+        {
+            var prepared = timing ?? throw new InvalidOperationException("armed before it was prepared");
+            daemon.Send(WdmdMessage.Of(WdmdMessage.Register, name: name));
+            if (OpenDevice(daemon, prepared, fedWithin: prepared.WatchdogTimeout / 2) is { } unguarded)
+            {
+                return unguarded;
+            }
+            daemon.Send(WdmdMessage.Of(WdmdMessage.Hold));
+            Tell(daemon, expiresAt);
+            (held, daemon) = (daemon, null);
+            return null;
+        }
+        finally
+        {
+            daemon?.Dispose();
+        }
+    }
+
+    /// <summary>R26: wdmd counts on CLOCK_MONOTONIC. Rounded down, so that it never feeds beyond our deadline.</summary>
+    void Tell(Socket daemon, TimeSpan expiresAt)
+    {
+        var now = BootTimeProvider.Monotonic();
+        var left = expiresAt - bootClock.GetElapsedTime(0);
+        daemon.Send(WdmdMessage.Of(WdmdMessage.Live, (ulong)now.TotalSeconds, (ulong)Math.Max(1, (now + left).TotalSeconds)));
+    }
+
+    /// <returns>Why this host is not reset in time; null when the device is open, is fed, and fits.</returns>
+    static string? OpenDevice(Socket daemon, LeaseTiming timing, TimeSpan fedWithin)
+    {
+        daemon.Send(WdmdMessage.Of(WdmdMessage.Open, fireTimeout: timing.WatchdogTimeout));
+        // Asked for at once: 3.8.5 answers this one only, and the order of the answers tells which wdmd it is without waiting.
+        daemon.Send(WdmdMessage.Of(WdmdMessage.Status));
+        var answer = Receive(daemon);
+        var isRefused = false;
+        if (WdmdMessage.Command(answer) == WdmdMessage.Open)
+        {
+            isRefused = WdmdMessage.FireTimeout(answer) == TimeSpan.Zero;
+            answer = Receive(daemon);
+        }
+        var (fires, tests) = (WdmdMessage.FireTimeout(answer), WdmdMessage.TestInterval(answer));
+        // It stops feeding when the expiry is nearer than its next test: one renewal that fails must not bring it there.
+        if (timing.Expiry - 2 * (timing.RenewalInterval + LeaseTiming.RenewalPause) <= tests)
+        {
+            return $"wdmd checks every {tests.TotalSeconds:0} s and stops feeding the watchdog when less than that is left; "
+                + $"8 T = {timing.Expiry.TotalSeconds:0} s leaves too little after one failed renewal. Use a watchdog device, "
+                + $"or a pool with a larger --io-timeout.\n{timing.Explain()}";
+        }
+        if (fires > timing.WatchdogTimeout || fires <= TimeSpan.Zero)
+        {
+            return $"wdmd resets this host {fires.TotalSeconds:0} s after its deadline, which is up to "
+                + $"{(timing.Expiry + fires).TotalSeconds:0} s after its last renewal; other hosts take over after "
+                + $"{timing.HostDead.TotalSeconds:0} s. Use a watchdog device, "
+                + $"or a pool with --watchdog-timeout {fires.TotalSeconds:0}.\n{timing.Explain()}";
+        }
+        if (isRefused)
+        {
+            return $"wdmd cannot open its watchdog device with a timeout of {timing.WatchdogTimeout.TotalSeconds:0} s: "
+                + "nothing would reset this host. See its log for the cause and fix it, or choose another --watchdog";
+        }
+        var fed = WdmdMessage.LastKeepalive(answer);
+        var since = BootTimeProvider.Monotonic() - fed;
+        return fed > TimeSpan.Zero && since <= fedWithin ? null
+            : "wdmd has "
+                + $"{(fed > TimeSpan.Zero ? $"not fed its watchdog device for {since.TotalSeconds:0} s" : "never fed its watchdog device")}"
+                + ": it may not reset this host in time. See its log for the cause and fix it, or choose another --watchdog";
+    }
+
+    static byte[] AskStatus(Socket daemon)
+    {
+        daemon.Send(WdmdMessage.Of(WdmdMessage.Status));
+        return Receive(daemon);
+    }
+
+    static byte[] Receive(Socket daemon)
+    {
+        var answer = new byte[WdmdMessage.Bytes];
+        for (var read = 0; read < answer.Length;)
+        {
+            var part = daemon.Receive(answer.AsSpan(read));
+            read += part > 0 ? part : throw new SocketException((int)SocketError.ConnectionReset);
+        }
+        return answer;
+    }
+
+    Socket Connect()
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+        {
+            SendTimeout = (int)Patience.TotalMilliseconds,
+            ReceiveTimeout = (int)Patience.TotalMilliseconds,
+        };
+        try
+        {
+            socket.Connect(new UnixDomainSocketEndPoint(socketPath));
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Node.Auth;
+
+/// <summary>The pool's authority with its key: signs what hosts show to people, so that these have one file to trust for all hosts, also later ones.</summary>
+/// <remarks>Hosts do not rely on it among themselves: whoever was a host of the pool knows the key.</remarks>
+sealed class Authority : IDisposable
+{
+    /// <summary>Browsers take nothing that lasts longer.</summary>
+    static readonly TimeSpan Lasts = TimeSpan.FromDays(397);
+
+    /// <summary>Whoever's clock is behind must not wait for a certificate to begin.</summary>
+    static readonly DateTimeOffset begin = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    readonly ECDsa key;
+    readonly X509Certificate2 certificate;
+
+    Authority(ECDsa key, X509Certificate2 certificate) => (this.key, this.certificate, Pin) = (key, certificate, AccessToken.PinOf(certificate));
+
+    /// <inheritdoc cref="AccessToken.Pin"/>
+    public string Pin { get; }
+
+    /// <summary>False for the certificate of an earlier release.</summary>
+    public bool HasKeyUsage => certificate.Extensions.OfType<X509KeyUsageExtension>().Any();
+
+    public byte[] Certificate => certificate.RawData;
+
+    public string Key => key.ExportPkcs8PrivateKeyPem();
+
+    public AuthorityReply Reply => new(certificate.ExportCertificatePem() + "\n", Pin);
+
+    /// <param name="former">A key that it had before; null for a new one.</param>
+    public static Authority Create(Guid pool, string? former = null)
+    {
+        var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        if (former is not null)
+        {
+            key.ImportFromPem(former);
+        }
+        var request = new CertificateRequest($"CN=ovirt-spm pool {pool}", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
+        // RFC 5280, 4.2.1.3: strict clients, such as Python 3.13, reject an authority without it.
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        return new Authority(key, request.CreateSelfSigned(begin, new DateTimeOffset(9999, 1, 1, 0, 0, 0, TimeSpan.Zero)));
+    }
+
+    /// <returns>Null when this is not the certificate's key.</returns>
+    public static Authority? Of(string pem, byte[] certificate)
+    {
+        var (key, shown) = (ECDsa.Create(), X509CertificateLoader.LoadCertificate(certificate));
+        try
+        {
+            key.ImportFromPem(pem);
+            if (key.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(shown.PublicKey.ExportSubjectPublicKeyInfo()))
+            {
+                return new Authority(key, shown);
+            }
+        }
+        catch (Exception bad) when (bad is ArgumentException or CryptographicException)
+        {
+            // As with another one's key.
+        }
+        key.Dispose();
+        shown.Dispose();
+        return null;
+    }
+
+    /// <summary>What a host shows; the authority is left out, since whoever looks has it.</summary>
+    /// <param name="names">Names and addresses of the host.</param>
+    public SslStreamCertificateContext Sign(IReadOnlyCollection<string> names, DateTimeOffset now)
+    {
+        using var own = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=ovirt-spm host", own, HashAlgorithmName.SHA256);
+        var called = new SubjectAlternativeNameBuilder();
+        foreach (var name in names)
+        {
+            if (IPAddress.TryParse(name, out var address))
+            {
+                called.AddIpAddress(address);
+            }
+            else if (Uri.CheckHostName(name) == UriHostNameType.Dns)
+            {
+                called.AddDnsName(name);
+            }
+        }
+        request.CertificateExtensions.Add(called.Build());
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        using var signed = request.Create(certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, now + Lasts, RandomNumberGenerator.GetBytes(16));
+        using var whole = signed.CopyWithPrivateKey(own);
+        return SslStreamCertificateContext.Create(TlsCertificate.Of(whole), null, offline: true);
+    }
+
+    public void Dispose()
+    {
+        key.Dispose();
+        certificate.Dispose();
+    }
+}

@@ -1,0 +1,43 @@
+using System.Runtime.CompilerServices;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases.HostId;
+
+namespace OvirtSpm.Node.Auth;
+
+/// <summary>Asks the other hosts of the pool for the authority's key. Only over TLS, and each end shows its own.</summary>
+sealed class AuthorityKeys(IMembers members, Membership membership)
+{
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Patience };
+
+    /// <returns>One after the other, from those that have it.</returns>
+    public async IAsyncEnumerable<string> AskAsync([EnumeratorCancellation] CancellationToken stop)
+    {
+        foreach (var host in membership.Keeper?.Hosts.Snapshot() ?? [])
+        {
+            if (host.Id != membership.Identity.HostId && host.State == HostState.Live && membership.RecordOf(host.Id, host.Generation)?.Url is { Length: > 0 } url
+                && Uri.TryCreate(url, UriKind.Absolute, out var address) && members.SpeaksTls(address.IdnHost, address.Port)
+                && await AskAsync(new Uri(address, "/v1/authority/key"), stop) is { } key)
+            {
+                yield return key;
+            }
+        }
+    }
+
+    /// <returns>Null when that host does not have it, or does not answer.</returns>
+    async Task<string?> AskAsync(Uri address, CancellationToken stop)
+    {
+        try
+        {
+            using var response = await http.GetAsync(address, stop);
+            return response.IsSuccessStatusCode ? await response.Content.ReadAsStringAsync(stop) : null;
+        }
+        catch (Exception silent) when (silent is HttpRequestException or IOException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

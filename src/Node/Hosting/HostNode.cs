@@ -1,0 +1,356 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Leases;
+using OvirtSpm.Node.Auth;
+using OvirtSpm.Node.Roles;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>One node: holds its host id, plays its role, keeps its volumes served, through every loss and return of the lease.</summary>
+sealed class HostNode(Membership membership, IHostedPool volumes, GuestService guests, TimeProvider clock, ILogger log)
+{
+    static readonly TimeSpan RejoinPause = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan TendingPause = TimeSpan.FromSeconds(5);
+
+    /// <summary>A hand-over takes a fifth of this.</summary>
+    static readonly TimeSpan HandOverPatience = TimeSpan.FromSeconds(1);
+
+    readonly Lock gate = new();
+    volatile SpmRole? role;
+    ILeadingPool? verbs;
+    ITerm? verbsOfTerm;
+    SeenHosts? hosts;
+
+    public IControlArea Ground => membership.Ground;
+
+    public Membership Membership => membership;
+
+    /// <summary>The pool's volumes on this host.</summary>
+    public IHostedPool Volumes => volumes;
+
+    public GuestService Guests => guests;
+
+    public PoolCounters Counters => volumes.Counters;
+
+    /// <summary>How hosts tell each other of a hand-over; without it every host finds out by looking.</summary>
+    public IPeerNotices? Peers { get; init; }
+
+    /// <summary>What carries messages between hosts; null where nothing does.</summary>
+    public IPeerMessages? Messages { get; init; }
+
+    public HostHealth? Health { get; init; }
+
+    /// <summary>Who reaches whom over the network; without it an SPM keeps the role when nobody reaches it.</summary>
+    public INetworkSight? Network { get => field ?? Messages; init; }
+
+    /// <summary>Follows the pool's space while this host is SPM.</summary>
+    public SpaceMonitor? Space { get; init; }
+
+    /// <summary>Null where guests open files themselves.</summary>
+    public DataPathReply? DataPath { get; init; }
+
+    /// <summary>Told what happens to the pool.</summary>
+    public IPoolHistory History { get; init; } = NoHistory.Instance;
+
+    /// <summary>Where its API is; null where it has none.</summary>
+    public NodeAddress? Address { get; init; }
+
+    /// <summary>Ways to this node by which anybody may do everything.</summary>
+    public IReadOnlyList<string> Openings { get; init; } = [];
+
+    /// <summary>Where the SPM is when it is another host.</summary>
+    public LeaderSearch Spm => field ??= new LeaderSearch(membership, clock, Address);
+
+    /// <summary>Null where there is no address.</summary>
+    public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
+
+    /// <summary>People on other machines; null where they are not answered.</summary>
+    public AuthorityKeeper? People { get; set; }
+
+    /// <summary>R26.</summary>
+    public SleepGate Sleep { get; } = new();
+
+    /// <summary>Who closes it; null when nobody does.</summary>
+    public SleepWatch? SleepWatch { get; set; }
+
+    /// <summary>Null where no work is done on running guests.</summary>
+    public TaskRecovery? LiveWork { get; set; }
+
+    /// <summary>The guests of a former life are watched again.</summary>
+    public bool HasGuests { get; private set; }
+
+    public ILogger Log => log;
+
+    public TimeProvider Clock => clock;
+
+    public long Timestamp => clock.GetTimestamp();
+
+    public TimeSpan ElapsedSince(long timestamp) => clock.GetElapsedTime(timestamp);
+
+    public Task DelayAsync(TimeSpan time) => Task.Delay(time, clock);
+
+    public RoleName Role => role?.Role ?? RoleName.Joining;
+
+    public SpmRole? SpmRole => role;
+
+    /// <summary>The verbs of the term that lasts now, null unless this node is SPM under a deadline that holds.</summary>
+    public ILeadingPool? Pool
+    {
+        get
+        {
+            return role?.Term is { } term && term.Fence.MayWrite() ? PoolOf(term) : null;
+        }
+    }
+
+    ILeadingPool PoolOf(ITerm term)
+    {
+        lock (gate)
+        {
+            if (verbsOfTerm != term)
+            {
+                (verbs, verbsOfTerm) = (volumes.PoolOf(term), term);
+            }
+            return verbs!;
+        }
+    }
+
+    /// <summary>Runs until asked to stop; then hands the role over, gives the host id back and leaves active volumes marked.</summary>
+    /// <param name="joined">Told once, when the host id is held for the first time.</param>
+    /// <exception cref="Refusal">The host id or name is in use, or what is on the LUN cannot be believed.</exception>
+    public async Task RunAsync(Action joined, CancellationToken stop)
+    {
+        try
+        {
+            await RunToEndAsync(joined, stop);
+        }
+        finally
+        {
+            // Also of one that is stopped before it holds its host id.
+            await volumes.HangUpAsync();
+        }
+    }
+
+    async Task RunToEndAsync(Action joined, CancellationToken stop)
+    {
+        if (!await TryLockHostIdAsync(stop))
+        {
+            return;
+        }
+        // R21: every write of a former life has returned, so what it left armed may be disarmed; and one that does not fit is refused here.
+        if (membership.Guard.Watchdog.Prepare(membership.Ground.Timing) is { } unfit)
+        {
+            throw Refusal.Conflict(unfit);
+        }
+        log.Tell(membership.Guard.Watchdog.IsUnsafe ? LogLevel.Warning : LogLevel.Information, membership.Guard.Watchdog.IsUnsafe
+            ? "watchdog: none (unsafe): only one host acknowledges changes at a time, "
+                + "but a write already queued when this host hangs may land late"
+            : membership.Guard.Watchdog is ServerFence ? $"watchdog: {membership.Guard.Watchdog.Name}"
+            : $"watchdog: {membership.Guard.Watchdog.Name}, armed while this node is SPM; "
+                + $"resets this machine within {membership.Ground.Timing.WatchdogTimeout.TotalSeconds:0} s of a missed deadline");
+        await membership.RefreshRecordsAsync();
+        await volumes.RestoreAsync();
+        guests.Restore();
+        HasGuests = true;
+        var first = true;
+        log.Say($"acquiring host id {membership.Identity.HostId}: {membership.Ground.Timing.JoinFree.TotalSeconds:0} s; "
+            + $"up to {membership.Ground.Timing.JoinHeld.TotalSeconds:0} s if another node did not release it");
+        var moves = new MoveWatch(membership, volumes, clock, () => role?.Term is not null);
+        while (!stop.IsCancellationRequested)
+        {
+            await moves.RefuseMovedAsync();
+            // R11: before joining, too. A host that was confirmed dead may never get its host id back, and must not serve on meanwhile.
+            await volumes.DropUnmarkedAsync();
+            try
+            {
+                await membership.JoinAsync(stop);
+            }
+            catch (Refusal refusal) when (!first || refusal.Code == RefusalCode.Unavailable)
+            {
+                log.Warn(refusal.Message);
+                await PauseAsync(RejoinPause, stop);
+                continue;
+            }
+            catch (IOException failed)
+            {
+                log.Warn(failed.Message);
+                await PauseAsync(RejoinPause, stop);
+                continue;
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            {
+                break;
+            }
+            log.Say($"host id {membership.Identity.HostId} held, generation {membership.Generation}");
+            try
+            {
+                foreach (var note in await volumes.AdoptAsync(membership.Generation))
+                {
+                    log.Say(note);
+                }
+            }
+            catch (IOException failed)
+            {
+                // Entries too many keep extents from being freed and hurt nobody; the guests served here must not pay for it.
+                log.Warn($"volumes left active by a previous run of this node are not cleaned up yet: {failed.Message}");
+            }
+            catch (Refusal refusal)
+            {
+                await membership.LeaveServingAsync();
+                if (first)
+                {
+                    throw;
+                }
+                log.Warn(refusal.Message);
+                await PauseAsync(RejoinPause, stop);
+                continue;
+            }
+            // Without a guest's volume there is nothing to drop, and the SPM's part does not wait for storage that does not answer.
+            var dropping = DropUnmarkedAsync(stop);
+            if (first)
+            {
+                joined();
+                first = false;
+            }
+            await ServeAsync(moves, stop);
+            await dropping;
+        }
+        await guests.StopAsync();
+    }
+
+    /// <summary>R11: until the map could be read and everything it does not name is closed; for as long as this life of the host id lasts.</summary>
+    async Task DropUnmarkedAsync(CancellationToken stop)
+    {
+        while (!await volumes.DropUnmarkedAsync() && !stop.IsCancellationRequested)
+        {
+            await PauseAsync(RejoinPause, stop);
+        }
+    }
+
+    /// <summary>An earlier process of this node may still have writes in the kernel: its lock ends when they have returned (R7).</summary>
+    /// <returns>False when asked to stop before that.</returns>
+    async Task<bool> TryLockHostIdAsync(CancellationToken stop)
+    {
+        var limit = membership.Ground.Timing.HostDead;
+        var started = clock.GetTimestamp();
+        var told = false;
+        while (!membership.TryLockSector())
+        {
+            if (clock.GetElapsedTime(started) > limit)
+            {
+                throw Refusal.Conflict(
+                    $"another process on this machine has used host id {membership.Identity.HostId} of this pool for the last {limit.TotalSeconds:0} s. Stop it, or give this node another host id.");
+            }
+            if (!told && clock.GetElapsedTime(started) > RejoinPause)
+            {
+                told = true;
+                log.Warn($"another process on this machine uses host id {membership.Identity.HostId} of this pool: "
+                    + $"waiting up to {limit.TotalSeconds:0} s for it to exit. If it should keep running, "
+                    + "stop this node and give it another host id.");
+            }
+            await PauseAsync(TimeSpan.FromMilliseconds(50), stop);
+            if (stop.IsCancellationRequested)
+            {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    async Task ServeAsync(MoveWatch moves, CancellationToken stop)
+    {
+        using var renewing = new CancellationTokenSource();
+        var lost = moves.RenewAsync(membership.Keeper!, renewing);
+        var succession = Peers is { } peers ? new Succession(membership, peers, clock) : null;
+        role = new SpmRole(volumes, membership, clock, log, succession, Health)
+        {
+            Recover = (term, ended) => PoolOf(term).RecoverAsync(ended),
+            Sleep = Sleep,
+            History = History,
+            Network = Network,
+        };
+        using var serving = new CancellationTokenSource();
+        var clearing = TendAsync(serving.Token);
+        await role.RunAsync(lost, stop);
+        serving.Cancel();
+        if (lost.IsCompleted)
+        {
+            log.Fail($"host id {membership.Identity.HostId} is lost: {(await lost).Text}. Active volumes keep working; "
+                + "nothing new is activated until it is reacquired.");
+            return;
+        }
+        // Before the host id is given back: its map is another machine's then.
+        await clearing;
+        // A guest that writes without a pause would keep its writes from ever having returned all at once (R8).
+        await volumes.CloseAsync();
+        renewing.Cancel();
+        await lost;
+        await membership.LeaveAsync();
+        log.Say("host id released");
+    }
+
+    async Task TendAsync(CancellationToken ended)
+    {
+        while (!ended.IsCancellationRequested)
+        {
+            try
+            {
+                await volumes.TendAsync(membership.Generation);
+            }
+            catch (Exception later) when (later is IOException or Refusal)
+            {
+                // Tried again; renewals judge the storage.
+            }
+            await (Reach?.LookAsync() ?? Task.CompletedTask);
+            LookForHosts();
+            await PauseAsync(TendingPause, ended);
+        }
+    }
+
+    void LookForHosts()
+    {
+        if (role?.Term is null)
+        {
+            hosts?.Forget();
+            return;
+        }
+        (hosts ??= new SeenHosts(History)).Look(
+            membership.Keeper?.Hosts.Snapshot() ?? [], host => KnownHost.Call(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
+    }
+
+    Task PauseAsync(TimeSpan pause, CancellationToken stop) => Pause.ForAsync(pause, clock, stop);
+
+    /// <summary>As <see cref="Leader"/>, but waits for the end of a hand-over: whoever asks then is sent to the next SPM instead of being refused.</summary>
+    public async Task<LeaderRoute> LeaderSoonAsync()
+    {
+        var started = clock.GetTimestamp();
+        while (true)
+        {
+            var look = role?.NextLook;
+            var route = Leader();
+            var left = HandOverPatience - clock.GetElapsedTime(started);
+            if (route is not LeaderRoute.Nobody { Soon: true } || look is null || left <= TimeSpan.Zero)
+            {
+                return route;
+            }
+            await Task.WhenAny(look, Task.Delay(left, clock));
+        }
+    }
+
+    /// <summary>Where the SPM of now is, as far as the lease and the host records tell.</summary>
+    public LeaderRoute Leader()
+    {
+        if (Pool is { } here)
+        {
+            return new LeaderRoute.Here(here);
+        }
+        return Spm.Route(role);
+    }
+}

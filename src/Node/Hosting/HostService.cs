@@ -1,0 +1,129 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.Leases.Resource;
+using OvirtSpm.Node.Roles;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>A node's answers about hosts.</summary>
+sealed class HostService(HostNode node) : IHostService
+{
+    /// <summary>How long a hand-over's caller waits to hear that the next SPM is there.</summary>
+    static readonly TimeSpan TakingLimit = TimeSpan.FromSeconds(5);
+
+    Membership Membership => node.Membership;
+
+    SpmRole Role => node.SpmRole ?? throw Refusal.Unavailable("this node does not hold its host id yet. Try again in a moment.");
+
+    public Task<HandOverNoticeReply> HearAsync(HandOverNotice notice) => Role.HearAsync(notice);
+
+    public async Task<HandOverReply> HandOverAsync(HandOverRequest request)
+    {
+        var role = Role;
+        var to = request.To is { } wanted ? (await FindAsync(wanted))[0].Id : (int?)null;
+        if (to == Membership.Identity.HostId)
+        {
+            // What was asked for is so: whoever asks twice is not told that it failed.
+            return new HandOverReply(Membership.Identity.Name, Membership.Identity.HostId, Membership.Identity.Name, Membership.Identity.HostId, 0);
+        }
+        var end = await role.HandOverAsync(to, request.Why ?? "handover requested");
+        if (end is not HandOverEnd.Released released)
+        {
+            throw Refusal.Conflict($"'{Membership.Identity.Name}' stays SPM: {((HandOverEnd.Stayed)end).Why}.");
+        }
+        var next = await NextAsync(role, released.Epoch)
+            ?? throw Refusal.Unavailable($"'{Membership.Identity.Name}' released the role, "
+                + $"but '{released.Name}' has not taken it within {TakingLimit.TotalSeconds:0} s. See 'spm host list'.");
+        var name = Membership.RecordOf(next.OwnerId, next.Generation)?.Name ?? $"host id {next.OwnerId}";
+        return new HandOverReply(
+            Membership.Identity.Name, Membership.Identity.HostId, name, next.OwnerId, Math.Round(node.ElapsedSince(released.StoppedAt).TotalMilliseconds, 1));
+    }
+
+    public async Task<string?> RedirectToHostAsync(string host)
+    {
+        var found = (await FindAsync(host))[0];
+        if (found.Id == Membership.Identity.HostId)
+        {
+            return null;
+        }
+        return found is { Record: { Url.Length: > 0 } record, State: HostState.Live or HostState.Unknown }
+            ? record.Url
+            : throw Refusal.Unavailable($"{found} does not respond ({found.State.ToString().ToLowerInvariant()}), "
+                + "and only a host itself can store preferences in its record. Try again when it is running.");
+    }
+
+    public async Task<HostWishesReply> WishAsync(HostWishesRequest request)
+    {
+        if (request.Preference is < 0 or > HostRecord.MostPreference)
+        {
+            throw Refusal.Invalid($"preference {request.Preference} is not between 0 and {HostRecord.MostPreference}.");
+        }
+        // Before the wish is there: the role steps down for it by itself, and whoever asked should hear how that went.
+        var handedOver = request.Maintenance is true ? await LeaveRoleAsync() : null;
+        var before = Membership.Wishes;
+        await Membership.WishAsync(new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
+        var wishes = Membership.Wishes;
+        node.Log.Say($"this host's settings: preference {wishes.Preference}, maintenance {(wishes.Maintenance ? "on" : "off")}");
+        return new HostWishesReply(
+            Membership.Identity.HostId, Membership.Identity.Name, wishes.Preference, wishes.Maintenance,
+            handedOver ?? (wishes.Maintenance ? "will not become SPM"
+                : wishes.Preference > 0 ? "requests the role from an SPM with a lower preference"
+                : "may become SPM, like any other host"));
+    }
+
+    public async Task<RekeyReply> RekeyAsync()
+    {
+        await (node.Messages?.RekeyAsync() ?? throw Refusal.Unavailable("this node has no key."));
+        return new RekeyReply(Membership.Identity.HostId, Membership.Identity.Name);
+    }
+
+    public async Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request)
+    {
+        _ = Role;
+        var pool = node.Pool ?? throw Refusal.NotLeader("this node is not the SPM. Try again: the request then goes to the new SPM.");
+        return await pool.ConfirmDeadAsync(await FindAsync(host, orUnused: true), request.Name);
+    }
+
+    /// <summary>Maintenance of the SPM begins with a hand-over; when nobody is ready it stays SPM, and goes on trying.</summary>
+    /// <returns>How that went; null when this host is not SPM.</returns>
+    async Task<string?> LeaveRoleAsync()
+    {
+        if (node.SpmRole?.Term is null)
+        {
+            return null;
+        }
+        try
+        {
+            return $"'{(await HandOverAsync(new HandOverRequest(null, "this host is entering maintenance"))).To}' is SPM now";
+        }
+        catch (Refusal refusal)
+        {
+            return $"still SPM until another host can take over: {refusal.Message}";
+        }
+    }
+
+    async Task<LeaderView?> NextAsync(SpmRole role, ulong epoch)
+    {
+        var started = node.Timestamp;
+        while (node.ElapsedSince(started) < TakingLimit)
+        {
+            var look = role.NextLook;
+            if (role.Leader is { IsReadable: true, IsFree: false } seen && seen.LeaseVersion > epoch)
+            {
+                await Membership.RefreshRecordsAsync();
+                return seen;
+            }
+            await Task.WhenAny(look, node.DelayAsync(TakingLimit - node.ElapsedSince(started)));
+        }
+        return null;
+    }
+
+    async Task<IReadOnlyList<KnownHost>> FindAsync(string host, bool orUnused = false)
+    {
+        await Membership.RefreshRecordsAsync();
+        return await KnownHost.FindAsync(Membership, host, orUnused);
+    }
+}

@@ -1,0 +1,76 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.Leases.Resource;
+using OvirtSpm.Node.Roles;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>Where another host's SPM answers, by the last look at the lease and by the host records.</summary>
+/// <param name="address">This node's own; null where it has none.</param>
+sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress? address)
+{
+    HostIdentity Self => membership.Identity;
+
+    public LeaderRoute Route(SpmRole? role)
+    {
+        if (role is null)
+        {
+            return new LeaderRoute.Nobody(
+                $"this node is acquiring its host id ({Self.HostId}) and does not know the SPM until then. "
+                + $"That takes {membership.Timing.JoinFree.TotalSeconds:0} s, or longer if the id was not released. Try again then.",
+                Soon: true);
+        }
+        if (role.Leader is not { IsReadable: true, IsFree: false } seen)
+        {
+            return new LeaderRoute.Nobody(
+                role.WhyNotElected is { } why
+                    ? $"there is currently no SPM, and this host is not a candidate: {why}."
+                    : "there is currently no SPM; one is being elected. Try again in a few seconds.",
+                Soon: true);
+        }
+        if (seen.OwnerId == Self.HostId)
+        {
+            return new LeaderRoute.Nobody("this node is in the middle of a takeover or handover. Try again in a moment.", Soon: true);
+        }
+        var record = membership.RecordOf(seen.OwnerId, seen.Generation);
+        if (membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Dead or HostState.Free })
+        {
+            return new LeaderRoute.Nobody($"the SPM was {KnownHost.Call(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again in a few seconds.");
+        }
+        return record switch
+        {
+            null => new LeaderRoute.Nobody($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
+            { Url: "" } => new LeaderRoute.Nobody($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
+            _ when address?.IsAnsweredHere(record.Url) != true => new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)),
+            // A node that was started here again under another host id has its former life's address.
+            _ when IsThisMachine(record) => new LeaderRoute.Nobody(
+                $"the SPM was {KnownHost.Call(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),
+            _ => new LeaderRoute.Nobody(OutOfReach(record)),
+        };
+    }
+
+    /// <summary>What is known in case that SPM does not answer; null when this host is the SPM, or there is none.</summary>
+    public SpmSilence? SilenceOf(LeaderView? seen) =>
+        seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId ? SilenceOf(seen, membership.RecordOf(seen.OwnerId, seen.Generation)) : null;
+
+    /// <summary>Why nothing that is sent from here to the SPM arrives there; null when it may.</summary>
+    public string? Problem(LeaderView? seen) =>
+        seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId && membership.RecordOf(seen.OwnerId, seen.Generation) is { Url.Length: > 0 } record
+        && (address?.IsAnsweredHere(record.Url) == true && !IsThisMachine(record) || IsOutOfReach(record))
+        ? $"this host cannot get space for its guests: {OutOfReach(record)}" : null;
+
+    static string OutOfReach(HostRecord spm) =>
+        $"the SPM, {KnownHost.Call(spm.Host, spm.Name)}, advertises the address {spm.Url}, which leads back to whichever host uses it. "
+        + $"{NodeAddress.Advice("the SPM's node", spm.Url)}";
+
+    SpmSilence SilenceOf(LeaderView seen, HostRecord? record) => new(
+        record?.Name, record?.Url ?? "",
+        membership.Keeper?.Hosts.Find(seen.OwnerId) is { } host ? clock.GetElapsedTime(0) - host.Since : null,
+        membership.Timing.FailoverBound, record is not null && IsOutOfReach(record));
+
+    bool IsOutOfReach(HostRecord record) => record.BootId != Self.BootId && NodeAddress.IsForOwnHostOnly(record.Url);
+
+    bool IsThisMachine(HostRecord record) => (record.MachineId, record.BootId) == (Self.MachineId, Self.BootId);
+}

@@ -1,0 +1,67 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>A node's answers about the pool's history: from memory while it is SPM, else from the LUN.</summary>
+/// <param name="queue">Events on their way; null where none are kept.</param>
+sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider clock)
+{
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    const int MostInNotice = 1000;
+
+    readonly EventView lun = new(new EventArea(ground));
+    readonly Lock guard = new();
+    Task<IReadOnlyList<PoolEvent>> reading = Task.FromResult<IReadOnlyList<PoolEvent>>([]);
+
+    public EventNoticeReply Take(EventNotice notice) => notice.Events is { Count: <= MostInNotice } events
+        ? new EventNoticeReply(queue?.Take(new EventNotice(events)) ?? false)
+        : throw Refusal.Invalid($"'events' must be a list of at most {MostInNotice} events.");
+
+    public async Task<IReadOnlyList<PoolEvent>> AnswerAsync(EventsRequest asked)
+    {
+        // What this host could not tell anybody yet is what people ask for while there is no SPM.
+        var waiting = queue?.Waiting ?? [];
+        if (queue?.TryAnswer(asked) is { } recent)
+        {
+            return WithWaiting(recent);
+        }
+        try
+        {
+            return WithWaiting(asked.Choose(await ReadAsync().WaitAsync(Patience, clock)));
+        }
+        catch (TimeoutException)
+        {
+            throw Refusal.Unavailable($"{ground.Path}, which stores the pool's event log, "
+                + $"did not respond within {Patience.TotalSeconds:0} s. 'spm status' shows the state of this node.");
+        }
+
+        IReadOnlyList<PoolEvent> WithWaiting(IReadOnlyList<PoolEvent> known)
+        {
+            if (waiting.Count == 0 || asked.After is not null)
+            {
+                return known;
+            }
+            // Some may have been recorded since.
+            var recorded = known.Select(one => (one.Time, one.Text)).ToHashSet();
+            return asked.Choose([.. known, .. waiting.Where(one => !recorded.Contains((one.Time, one.Text)))]);
+        }
+    }
+
+    /// <summary>One read for all who ask meanwhile: a device that does not answer must not gather them.</summary>
+    Task<IReadOnlyList<PoolEvent>> ReadAsync()
+    {
+        lock (guard)
+        {
+            // The first look opens the device once more, which takes as long as that takes to answer.
+            return reading = reading.IsCompleted ? Task.Run(lun.ReadAsync) : reading;
+        }
+    }
+
+    public static PoolEvent Of(TaskReply ended)
+    {
+        var (name, why) = (ended.Result?.Alias ?? ended.Deleted?.Alias ?? ended.Volume, ended.Error is null ? "" : $": {ended.Error}");
+        return PoolEvent.Of(EventKind.TaskEnded, $"{ended.Kind} of '{name}' {ended.State}{why}") with { Volume = ended.Volume };
+    }
+}

@@ -1,0 +1,156 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tasks;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Hooks;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>A node's answers to its API.</summary>
+sealed class NodeService : INodeService
+{
+    readonly HostNode node;
+    readonly GrowthRefusals? refused;
+    readonly Func<string> metrics;
+    readonly NodeTasks tasks;
+    readonly RequestHandlers reading;
+
+    readonly NodeEvents events;
+
+    readonly PoolHooks hooks;
+
+    /// <param name="refused">Space that this host's guests asked for and did not get.</param>
+    /// <param name="ids">For work whose caller numbers nothing.</param>
+    /// <param name="history">Events on their way; null where none are kept.</param>
+    /// <param name="hooks">Told of what this node changes; null where nobody is.</param>
+    public NodeService(HostNode node, GrowthRefusals? refused, Func<string> metrics, RequestIds ids, HistoryQueue? history = null, PoolHooks? hooks = null)
+    {
+        this.hooks = hooks ?? PoolHooks.None;
+        (this.node, this.refused, this.metrics) = (node, refused, metrics);
+        events = new NodeEvents(node.Ground, history, node.Clock);
+        tasks = new NodeTasks(Leading, ids, node.Clock, ended => History.Note(NodeEvents.Of(ended)));
+        Transfers = new NodeTransfers(tasks, Leading, node.Clock);
+        Hosts = new HostService(node);
+        reading = node.Volumes.Reading
+            .On((EventsRequest asked) => events.AnswerAsync(asked))
+            // Strangers may ask this: they do not make the node read.
+            .On((AuthorityRequest _) => Task.FromResult(node.People?.Trusted ?? throw Refusal.Unavailable(
+                "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
+    }
+
+    IControlArea Ground => node.Ground;
+
+    public IHostService Hosts { get; }
+
+    public ITaskService Tasks => tasks;
+
+    public IGuestTasks? GuestTasks { get; init; }
+
+    public IDiskTransfers Transfers { get; }
+
+    public IPoolHistory History => node.History;
+
+    public EventNoticeReply Take(EventNotice notice) => events.Take(notice);
+
+    public StatusReply Status()
+    {
+        var seen = node.SpmRole?.Leader;
+        var record = seen is { OwnerId: > 0 } ? node.Membership.RecordOf(seen.OwnerId, seen.Generation) : null;
+        var (term, silence) = (node.SpmRole?.Term, node.Spm.SilenceOf(seen));
+        var margin = node.Membership.Keeper?.Deadline.Margin.TotalSeconds ?? double.NegativeInfinity;
+        var space = node.Pool?.Space();
+        var warnings = NodeWarnings.Of(node, refused, space);
+        return new StatusReply(
+            Ground.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name, node.Role.ToString().ToLowerInvariant(),
+            node.Membership.Keeper?.Generation, term?.Fence.Epoch, Math.Round(Math.Max(margin, 0), 3),
+            seen is { IsFree: false, OwnerId: > 0 } ? seen.OwnerId : null, record?.Name, record?.Url,
+            term?.Seqno, space?.FreeBytes,
+            Ground.Timing.IoTimeout.TotalSeconds, Ground.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name, Ground.Timing.FailoverBound.TotalSeconds,
+            node.Counters.Commits, node.Counters.Requests, node.Counters.StaleWrites,
+            node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
+            node.Volumes.Multipaths,
+            node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
+            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath);
+    }
+
+    public async Task<IReadOnlyList<HostReply>> HostsAsync()
+    {
+        await node.Membership.RefreshRecordsAsync();
+        var own = node.Membership.Identity.HostId;
+        return node.Membership.Keeper?.Hosts.Snapshot() is { Count: > 0 } table
+            ? [.. table.Where(host => host.Generation > 0).Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
+            // Before its first renewal this host has watched nobody: it tells who stands on the LUN, and judges no one but itself.
+            : [.. (await HostWatch.HeldAsync(Ground)).Where(holder => holder.IsBelieved).Select(holder => Describe(
+                holder.HostId, $"{holder.Lease!.Resource}", holder.Lease.OwnerGeneration, holder.HostId == own && node.Membership.IsValid ? HostState.Live : HostState.Unknown, TimeSpan.Zero))];
+    }
+
+    HostReply Describe(int id, string leaseName, ulong generation, HostState state, TimeSpan unchanged)
+    {
+        var (record, leader) = (node.Membership.RecordOf(id, generation), node.SpmRole?.Leader);
+        var leads = leader is { IsFree: false } && leader.OwnerId == id && leader.Generation == generation;
+        return new HostReply(
+            id, record?.Name ?? leaseName, state.ToString().ToLowerInvariant(), generation, record?.Url, leads ? "spm" : "hsm", Math.Round(unchanged.TotalSeconds, 1),
+            record?.Watchdog.ToString().ToLowerInvariant(), record?.Build, record?.Preference ?? 0, record?.Maintenance ?? false,
+            record is not null || state is HostState.Free ? "node"
+                : !HostIdentity.IsLeaseName(leaseName) ? "other"
+                // Whoever joins is done, or writes again, within 2 T.
+                : unchanged > Ground.Timing.JoinFree + Ground.Timing.IoTimeout ? "left" : "joining",
+            node.Messages?.Reaches.TryGetValue(id, out var reached) == true ? reached : null, node.Messages?.TlsOf(id, generation));
+    }
+
+    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request switch
+    {
+        { OnlyReads: true } => await reading.AnswerAsync(request, progress, stop),
+        ITaskRequest { IsLong: true } work => await tasks.EndOfAsync<TReply>(tasks.Begin(work)),
+        ExtendVolumeRequest { HostId: null } asked when await node.Volumes.IsActiveHereAsync(asked.Volume) => (TReply)(object)await node.Volumes.ExtendHereAsync(asked.Volume, asked.SizeBytes),
+        _ => await Leading().AskAsync(request, progress, stop),
+    };
+
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
+    {
+        Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
+        return hooks.ActivateAsync(reference, this, IsActive, () => node.LiveWork?.ActivateAsync(reference, OnceAsync) ?? OnceAsync(), CancellationToken.None);
+    }
+
+    public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>
+        hooks.DeactivateAsync(reference, this, IsActive, () => node.Volumes.DeactivateAsync(reference, force), CancellationToken.None);
+
+    public Task<GuestReply> WatchGuestAsync(WatchGuestRequest request) => node.Guests.WatchAsync(request);
+
+    public IReadOnlyList<GuestReply> Guests() => node.Guests.Guests();
+
+    public async Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name)
+    {
+        await node.Guests.ForgetAsync(name);
+        return node.Guests.Guests();
+    }
+
+    public string Metrics() => metrics();
+
+    public async Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null)
+    {
+        if (volumeActiveHere is not null && await node.Volumes.IsActiveHereAsync(volumeActiveHere))
+        {
+            return null;
+        }
+        return await node.LeaderSoonAsync() switch
+        {
+            LeaderRoute.Here => null,
+            LeaderRoute.There there => there.Url,
+            LeaderRoute.Nobody nobody => throw Refusal.Unavailable(nobody.Why),
+            _ => throw new InvalidOperationException("a closed set of routes"),
+        };
+    }
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    HookedPool Leading() => new(node.Pool
+        ?? throw Refusal.NotLeader("this node is not the SPM, or its deadline has passed. Try again: the request then goes to the new SPM."), hooks, this);
+
+    bool IsActive(VolumeReply volume) => node.Volumes.Active.Any(active => active.Volume == volume.Volume);
+}

@@ -1,0 +1,89 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>What is wrong or weak with a node and the pool as it sees it, and how bad each is.</summary>
+static class NodeWarnings
+{
+    const string Bad = WarningReply.Bad, Care = WarningReply.Care, Note = WarningReply.Note;
+
+    /// <param name="refused">What this host's guests did not get.</param>
+    /// <param name="space">The SPM's.</param>
+    public static IReadOnlyList<WarningReply> Of(HostNode node, GrowthRefusals? refused, PoolSpace? space)
+    {
+        var warnings = new List<WarningReply>();
+        var (watchdog, hungry) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
+        if (watchdog.IsUnsafe)
+        {
+            Add(Note, "no watchdog: a write already queued when this host loses its lease may land late");
+        }
+        else if (node.Pool is not null && !watchdog.IsArmed)
+        {
+            Add(Care, $"the watchdog ({watchdog.Name}) is not armed although this host is SPM: see the node's log for the reason. "
+                + "A write already queued when this host hangs may land late");
+        }
+        node.Openings.ToList().ForEach(opening => Add(Note, opening));
+        if (node.Counters.StaleWrites is > 0 and var stale)
+        {
+            Add(Care, $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; "
+                + "a host is hanging or its storage delays writes");
+        }
+        Add(Bad, node.Reach?.Problem);
+        foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
+        {
+            var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
+            Add(Care, $"{KnownHost.Call(host, name)} is running, but this host cannot reach it over the network: "
+                + "check the network between the two");
+        }
+        hungry.ToList().ForEach(guest => Add(Bad, guest));
+        Add(Bad, hungry.Count == 0 ? node.Spm.Problem(node.SpmRole?.Leader) : null);
+        Add(Note, node.People?.Problem);
+        warnings.AddRange(node.Volumes.Warnings);
+        foreach (var guest in node.Guests.OnStorageError)
+        {
+            Add(Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}");
+        }
+        foreach (var (asked, watch) in node.Guests.Watches())
+        {
+            Add(Care, watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null);
+            // An overlay on a volume that was activated read-only takes nothing out of the pool.
+            foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
+                .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))
+            {
+                Add(Bad, $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data is not in the "
+                    + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'");
+            }
+        }
+        Add(Note, node.SleepWatch?.Problem);
+        if (space is { } now && node.Space is { } monitor)
+        {
+            Add(monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
+        }
+        (node.Pool?.Warnings ?? []).ToList().ForEach(warning => Add(Care, warning));
+        if (node.Membership.Keeper?.Hosts.Snapshot().Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0) is { } used
+            && VolumeWarnings.IsNear(used, HostIdChoice.Last))
+        {
+            Add(Care, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
+                + "Give a new host the --host-id of one that was permanently removed");
+        }
+        if (space is { Rules.Wrong: { Count: > 0 } wrong })
+        {
+            Add(Care,
+                $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' rewrites them");
+        }
+        (node.SpmRole?.Problems ?? []).ToList().ForEach(problem => Add(Care, problem));
+        return warnings;
+
+        void Add(string level, string? text)
+        {
+            if (text is not null)
+            {
+                warnings.Add(new WarningReply(level, text));
+            }
+        }
+    }
+}

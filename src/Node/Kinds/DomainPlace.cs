@@ -1,0 +1,57 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Node.Kinds;
+
+/// <summary>A domain that has been located but not opened, and the ways to open it.</summary>
+abstract class DomainPlace
+{
+    /// <summary>The place of findings about a domain that needs no watchdog.</summary>
+    public const string DirectoryFinding = "directory";
+
+    public abstract string Path { get; }
+
+    /// <summary>Why a node has to wait before it can open the domain; null if it need not.</summary>
+    public virtual string? WhyMissing() => null;
+
+    /// <summary>Opens the domain for a node.</summary>
+    public abstract Task<IDomainRuntime> AttachAsync(NodeServices node, CancellationToken stop);
+
+    /// <summary>For read-only requests, which take no lease or lock.</summary>
+    public abstract IStoragePool OpenReader();
+
+    /// <summary>For requests that change a domain on which no node runs.</summary>
+    /// <param name="wait">If the SPM appears dead, wait until that is proven.</param>
+    public abstract IStoragePool OpenOffline(bool wait);
+
+    /// <summary>For imports and exports without a node.</summary>
+    public abstract IFileTransfer OpenTransfer(bool wait);
+
+    /// <summary>Activates a volume without a node, which only local storage can do.</summary>
+    public virtual Task<ActivateVolumeReply> ActivateAsync(string volume, bool readOnly, CancellationToken stop) => throw Lacks("this command");
+
+    public virtual Task<VolumeReply> DeactivateAsync(string volume, bool force, CancellationToken stop) => throw Lacks("this command");
+
+    /// <summary>For <c>spm image end</c>.</summary>
+    /// <param name="volume">Null for every cow volume.</param>
+    public virtual Task<IReadOnlyList<VolumeEnd>> FindImageEndsAsync(string? volume) => throw Lacks("'spm image end'");
+
+    /// <summary>For <c>spm doctor</c>. Writes nothing.</summary>
+    public abstract Task<IReadOnlyList<Finding>> CheckHostAsync();
+
+    /// <summary>What this host knows about why the storage does not respond; null if nothing.</summary>
+    public virtual string? WhySilent() => null;
+
+    /// <summary>Runs <c>spm domain adopt</c> and prints the result.</summary>
+    public virtual Task AdoptAsync(Adoption adoption, CancellationToken stop) => throw Lacks("'spm domain adopt'");
+
+    /// <summary>Runs <c>spm domain release</c>.</summary>
+    /// <returns>The result, for the user.</returns>
+    public virtual Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop) => throw Lacks("'spm domain release'");
+
+    /// <summary>Removes the domain and all its volumes.</summary>
+    /// <returns>What was left behind, for the user.</returns>
+    public abstract Task<IEnumerable<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop);
+
+    Refusal Lacks(string what) => Refusal.Unsupported($"{what} does not apply to the kind of domain at {Path}.");
+}

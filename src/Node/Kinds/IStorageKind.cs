@@ -1,0 +1,29 @@
+using System.CommandLine;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Node.Kinds;
+
+/// <summary>A kind of storage. Each is one project under <c>src/Storage</c>; the program lists them in <c>StorageKinds</c>.</summary>
+interface IStorageKind
+{
+    /// <summary>The value of <c>--kind</c>.</summary>
+    string Name { get; }
+
+    /// <summary>For the help text of <c>--kind</c>.</summary>
+    string Summary { get; }
+
+    /// <returns>Null if the address is not of this kind.</returns>
+    /// <exception cref="Refusal">It is of this kind, but does not identify exactly one domain.</exception>
+    DomainPlace? Find(DomainAddress address);
+
+    /// <exception cref="Refusal">The address or an option does not suit this kind, or the storage is in use.</exception>
+    Task<DomainReply> CreateAsync(DomainAddress address, NewDomain wanted);
+
+    /// <summary>Completes an interrupted <c>spm domain remove</c>, after which <see cref="Find"/> may no longer see a domain.</summary>
+    /// <returns>False if there was none at this address.</returns>
+    Task<bool> FinishRemovalAsync(DomainAddress address) => Task.FromResult(false);
+
+    /// <param name="name">The words after <c>spm</c>, such as <c>host setup</c>.</param>
+    /// <returns>Null unless it is a command that only this kind has.</returns>
+    Command? CreateCommand(string name) => null;
+}

@@ -1,0 +1,55 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Node.Metrics;
+using OvirtSpm.Node.Roles;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Qemu;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Node.Kinds;
+
+/// <summary>What a node has whatever its volumes lie on; the kind of its domain adds the rest.</summary>
+/// <param name="Sockets">Directory of the sockets that guests and tools open.</param>
+/// <param name="GuestGroup">May open them; null: only this node's user.</param>
+/// <param name="Leader">Where the SPM is, by the last look.</param>
+sealed record NodeParts(
+    NodeOptions Options, Membership Membership, HostHealth Health, PeerMessages Peers, NodeMetrics Metrics, HistoryQueue History, string Sockets, SocketGroup? GuestGroup,
+    Func<LeaderRoute> Leader, ILogger Log)
+{
+    public static SocketGroup? PrepareSockets(NodeOptions options, string directory)
+    {
+        Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        var group = options.GuestGroup is { } qemu ? new SocketGroup(qemu, "--guest-group") : null;
+        group?.AdmitThrough(directory);
+        QemuImager.RemoveLeftovers(directory);
+        return group;
+    }
+}
+
+/// <summary>What a kind of domain adds to a node.</summary>
+/// <param name="Refusals">Space that guests asked for and did not get; null where they need not ask.</param>
+sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals? Refusals)
+{
+    /// <summary>Follows the pool's space while this host is SPM.</summary>
+    public SpaceMonitor? Space { get; init; }
+
+    /// <summary>Runs until the node has stopped.</summary>
+    public Func<CancellationToken, Task> Background { get; init; } = _ => Task.CompletedTask;
+
+    /// <summary>A volume's path, for hooks; null where a volume has none until it is active.</summary>
+    public Func<VolumeReply, Task<string?>>? PathOf { get; init; }
+
+    /// <summary>Rehearses a takeover and a commit in memory, see <see cref="TakeoverWarmup"/>.</summary>
+    public Func<PoolFence, TimeProvider, Task<bool>> WarmUpCommit { get; init; } = (_, _) => Task.FromResult(true);
+
+    /// <summary>Null where guests open files themselves.</summary>
+    public DataPathReply? DataPath { get; init; }
+
+    /// <summary>Runs beside the node: sees to writes that wait when the node does not; null where none do.</summary>
+    public Func<IDisposable?> Guard { get; init; } = () => null;
+}

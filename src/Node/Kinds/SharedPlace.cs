@@ -1,0 +1,87 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Node.LeaseService;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.VolumeOps.Hooks;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Node.Kinds;
+
+/// <summary>A domain that several hosts share: it has leases and an SPM.</summary>
+abstract class SharedPlace : DomainPlace
+{
+    /// <summary>Opens the leases and records. The result owns the storage.</summary>
+    public abstract Task<IControlArea> OpenControlAreaAsync(bool readOnly);
+
+    public sealed override IStoragePool OpenOffline(bool wait) => new HookedCommands(OpenPool(wait), Hooks());
+
+    public sealed override IFileTransfer OpenTransfer(bool wait) =>
+        Hooks() is { Exist: true } hooks ? new HookedTransfer(OpenFiles(wait), hooks, OpenReader()) : OpenFiles(wait);
+
+    public sealed override async Task<IDomainRuntime> AttachAsync(NodeServices node, CancellationToken stop)
+    {
+        var (area, parts) = await OpenForNodeAsync(node);
+        try
+        {
+            return await SharedRuntime.CreateAsync(area, parts, node);
+        }
+        catch
+        {
+            area.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Moves a volume to another domain, as the SPM of both.</summary>
+    public async Task<VolumeReply> MoveAsync(SharedPlace to, string volume, bool wait, IProgress<double> progress, CancellationToken stop)
+    {
+        using var source = OpenMoveEnd();
+        using var target = to.OpenMoveEnd();
+        await using var here = OpenReader();
+        await using var there = to.OpenReader();
+        return await Hooks().MoveAsync(HookVerb.Departure, volume, null, here, () => to.Hooks().MoveAsync(
+            HookVerb.Move, volume, null, there, () => OfflineMove.RunAsync(source, target, CommandPorts.Offline(), volume, wait, progress, stop),
+            stop), stop);
+    }
+
+    /// <summary>Acts as a host of the pool that holds a host id, and nothing else.</summary>
+    public async Task<T> AsOfflineHostAsync<T>(Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
+    {
+        using var area = await OpenControlAreaAsync(readOnly: false);
+        return await OfflineHost.RunAsync(area, CommandPorts.Offline(), act, stop);
+    }
+
+    /// <summary>Acquires a named lease without a node.</summary>
+    public async Task<OfflineLease> TakeLeaseAsync(
+        string name, TimeSpan wait, Action<string> say, CancellationToken stop, bool onlyFromTheDead = false) =>
+        await OrCloseAsync(await OpenControlAreaAsync(readOnly: false), area =>
+            OfflineLease.TakeAsync(area, CommandPorts.Offline() with { Say = say }, name, wait, stop, onlyFromTheDead));
+
+    /// <summary>Opens something that takes ownership of <paramref name="owned"/>, and closes that if it fails.</summary>
+    protected static async Task<T> OrCloseAsync<TOwned, T>(TOwned owned, Func<TOwned, Task<T>> open) where TOwned : IDisposable
+    {
+        try
+        {
+            return await open(owned);
+        }
+        catch
+        {
+            owned.Dispose();
+            throw;
+        }
+    }
+
+    protected virtual PoolHooks Hooks() => new(ThisHost.Hooks(), null);
+
+    /// <summary>As <see cref="OpenOffline"/>, without hooks.</summary>
+    protected abstract IStoragePool OpenPool(bool wait);
+
+    /// <summary>As <see cref="OpenTransfer"/>, without hooks.</summary>
+    protected abstract IFileTransfer OpenFiles(bool wait);
+
+    protected abstract MoveEnd OpenMoveEnd();
+
+    protected abstract Task<(IControlArea Area, Func<NodeParts, KindParts> Parts)> OpenForNodeAsync(NodeServices node);
+}

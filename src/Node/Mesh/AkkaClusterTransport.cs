@@ -1,0 +1,39 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Node.Mesh;
+
+/// <summary>Asks hosts by message; one that takes none, or cannot be reached that way, is asked over HTTP. Repeats are harmless.</summary>
+/// <param name="answered">Told of each request that was answered by message.</param>
+sealed class AkkaClusterTransport(
+    Func<MeshSystem?> mesh, IMeshDirectory directory, HttpClusterTransport http, TimeSpan timeout, Action answered) : IClusterTransport, IPeerNotices, IEventNotices
+{
+    public async Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) =>
+        await AskAsync<ExtendVolumeReply>(url, new ExtendMessage(request), stop) ?? await http.ExtendAsync(url, request, stop);
+
+    public async Task<HandOverNoticeReply> TellAsync(string url, HandOverNotice notice) =>
+        await AskAsync<HandOverNoticeReply>(url, notice, CancellationToken.None) ?? await http.TellAsync(url, notice);
+
+    public async Task<HandOverReply> AskForHandOverAsync(string url, HandOverRequest request) =>
+        await AskAsync<HandOverReply>(url, new HandOverMessage(request), CancellationToken.None) ?? await http.AskForHandOverAsync(url, request);
+
+    public async Task<bool?> TellAsync(string url, EventNotice notice)
+    {
+        if (mesh() is not { } system || directory.At(url) is not { } peer || !system.Reaches(peer))
+        {
+            return await http.TellAsync(url, notice);
+        }
+        return (await system.AskAsync(peer, notice, timeout, CancellationToken.None) as EventNoticeReply)?.Taken;
+    }
+
+    /// <returns>Null when it has to be asked over HTTP.</returns>
+    async Task<T?> AskAsync<T>(string url, object message, CancellationToken stop) where T : class
+    {
+        var answer = mesh() is { } system && directory.At(url) is { } peer ? await system.AskAsync(peer, message, timeout, stop) : null;
+        if (answer is T or RefusedMessage)
+        {
+            answered();
+        }
+        return answer is RefusedMessage refused ? throw new Refusal(refused.Code, refused.Words) : answer as T;
+    }
+}

@@ -1,0 +1,49 @@
+using Akka.Actor;
+using Akka.Cluster;
+
+namespace OvirtSpm.Node.Mesh;
+
+/// <summary>Who is taken off the member list: a host whose life of its host id is over on the LUN, and nobody else. A cut network takes off nobody.</summary>
+sealed class LeaseDowning : IDowningProvider
+{
+    readonly ActorSystem system;
+
+    public LeaseDowning(ActorSystem system, Akka.Cluster.Cluster cluster) => (this.system, _) = (system, cluster);
+
+    public TimeSpan DownRemovalMargin => TimeSpan.Zero;
+
+    public Props DowningActorProps
+    {
+        get
+        {
+            var directory = system.Settings.Setup.Get<MeshSetup>().Value.Directory;
+            return Props.Create(() => new Watcher(directory));
+        }
+    }
+
+    sealed class Watcher : ReceiveActor, IWithTimers
+    {
+        static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
+
+        public Watcher(IMeshDirectory directory)
+        {
+            var cluster = Akka.Cluster.Cluster.Get(Context.System);
+            Receive<Look>(_ =>
+            {
+                foreach (var member in cluster.State.Unreachable)
+                {
+                    if (HostGeneration.Of(member.Roles) is { } life && directory.IsOver(life))
+                    {
+                        cluster.Down(member.Address);
+                    }
+                }
+            });
+        }
+
+        public ITimerScheduler Timers { get; set; } = null!;
+
+        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), new Look(), Pace);
+
+        sealed record Look;
+    }
+}

@@ -1,0 +1,25 @@
+using System.Security.Cryptography.X509Certificates;
+using OvirtSpm.Api.Http;
+
+namespace OvirtSpm.Node.Mesh;
+
+/// <summary>Hosts and their keys, as member records tell them.</summary>
+/// <param name="refused">Told of each address whose key is not believed.</param>
+sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, bool> refused) : IMembers
+{
+    public X509Certificate2 Certificate => own.Certificate;
+
+    public ValueTask<int?> FindAsync(X509Certificate2 shown) => directory.HostOfAsync(NodeKey.HashOf(shown));
+
+    public Task AnnouncedAsync() => directory.AnnouncedAsync();
+
+    public bool IsAnnounced => directory.IsAnnounced;
+    public bool IsAt(string host, int port, X509Certificate2 shown) =>
+        directory.At(host, port) is { } there && NodeKey.HashOf(shown) is var key && (there.Key == key || there.NextKey == key);
+
+    public bool SpeaksTls(string host, int port) => directory.At(host, port) is { SpeaksTls: true };
+
+    public void Refuse(string at, bool answers) => refused(at, answers);
+
+    public Task LookForAsync(string host, int port) => directory.LookForAsync(host, port);
+}

@@ -1,0 +1,41 @@
+using Akka.Actor;
+using Akka.Dispatch;
+using Akka.Event;
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Node.Mesh;
+
+/// <summary>Brings Akka's warnings into the node's log: each kind once an hour, in one line. Which hosts are not reached the node says itself.</summary>
+sealed class MeshLog : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
+{
+    static readonly TimeSpan Again = TimeSpan.FromHours(1);
+
+    static readonly string[] ofConnections = ["Cluster Node", "No response from remote", "Association with remote system", "Disassociated", "Tried to associate"];
+
+    readonly Dictionary<string, long> toldAt = [];
+
+    public MeshLog()
+    {
+        var log = Context.System.Settings.Setup.Get<MeshSetup>().Value.Log;
+        Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
+        Receive<LogEvent>(said =>
+        {
+            var line = FirstLine(said);
+            // Addresses and numbers differ each time; the words before them do not.
+            var kind = new string([.. line.TakeWhile(c => c is not '[' && !char.IsAsciiDigit(c))]);
+            if (ofConnections.Any(words => line.StartsWith(words, StringComparison.Ordinal)))
+            {
+                return;
+            }
+            if (!toldAt.TryGetValue(kind, out var at) || Environment.TickCount64 - at > Again.TotalMilliseconds)
+            {
+                toldAt[kind] = Environment.TickCount64;
+                log.Warn($"host messaging: {line}");
+            }
+        });
+    }
+
+    static string FirstLine(LogEvent said) =>
+        ((said.Message?.ToString() is { Length: > 0 } text ? text : said.Cause?.Message) ?? said.LogSource).Split('\n')[0].Trim();
+}

@@ -1,0 +1,205 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Node.Roles;
+
+namespace OvirtSpm.Node.Mesh;
+
+/// <summary>Runs this host's part of the mesh, and says on the LUN how messages reach it and how many hosts it reaches.</summary>
+/// <remarks>Nobody waits for it: whatever fails here, requests go over HTTP.</remarks>
+/// <param name="mesh">Null where messages cannot reach this host.</param>
+/// <param name="told">The address for messages that the others are told.</param>
+sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told, NodeKey key, TimeSpan recordsPace, TimeProvider clock, ILogger log)
+    : INetworkSight, IAsyncDisposable
+{
+    static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>From its record to its place in the mesh a host takes this long where many start at once.</summary>
+    static readonly TimeSpan JoinPatience = TimeSpan.FromMinutes(1);
+
+    /// <summary>An SPM whose record is not there yet is looked for so often at once; an older program writes none.</summary>
+    const int MostLooks = 10;
+
+    /// <summary>Storage may answer late once.</summary>
+    const int LooksUntilRead = 3;
+
+    readonly Dictionary<HostGeneration, TimeSpan> missedFrom = [];
+    readonly NetworkReports reports = new();
+    readonly KeyChange rekeying = new(key, LooksUntilRead * recordsPace, clock);
+    volatile NetworkSight? sight;
+    (HostGeneration? Spm, int Looks) searched;
+    TimeSpan? readAt;
+    bool isTold;
+    bool hasGreeted;
+    MeshSystem? seenFrom;
+    string? failure;
+
+    public NetworkSight? Now => sight;
+
+    /// <inheritdoc cref="IPeerMessages.Reaches"/>
+    public IReadOnlyDictionary<int, bool> Reaches { get; private set; } = new Dictionary<int, bool>();
+
+    /// <inheritdoc cref="IPeerMessages.RekeyAsync"/>
+    public Task RekeyAsync() => directory.Self is null
+        ? throw Refusal.Unavailable("this node does not currently hold its host id, so it cannot publish its new key. "
+            + "Try again when it does.") : rekeying.AskAsync();
+
+    /// <inheritdoc cref="IPeerMessages.TlsOf"/>
+    public string? TlsOf(HostGeneration life) =>
+        (life == directory.Self ? directory.Tls
+            : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
+    {
+        (true, true) => "only",
+        (true, _) => "yes",
+        _ => "no",
+    };
+
+    TimeSpan Time => clock.GetElapsedTime(0);
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await StepAsync();
+                failure = null;
+            }
+            catch (Exception failed)
+            {
+                // Whatever it is, it must not end this loop; and what was seen before must not send an SPM away.
+                Forget();
+                if (failure != failed.Message)
+                {
+                    log.Warn($"host messaging: {failure = failed.Message}");
+                }
+            }
+            await Task.Delay(Pace, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public ValueTask DisposeAsync() => mesh?.DisposeAsync() ?? default;
+
+    async Task StepAsync()
+    {
+        if (IsReadingDue() && await directory.RefreshAsync())
+        {
+            readAt = Time;
+            foreach (var peer in directory.Others)
+            {
+                var record = directory.RecordOf(peer.HostGeneration)!;
+                reports.Read(Time, record.Host, record.Sequence, record.Reached);
+            }
+            isTold &= directory.IsPublished(key);
+        }
+        if (rekeying.Step(isTold))
+        {
+            isTold = false;
+            if (key.NextHash.Length == 0 && mesh is not null)
+            {
+                log.Say("this host has a new key; host messaging is restarting with it");
+                await mesh.EndAsync();
+            }
+        }
+        if (!isTold && mesh?.System is null && directory.Self is not null)
+        {
+            // Before it has a place for messages, and also where it never gets one: the others know this host by its key.
+            await directory.PublishAsync(key.Hash, "", 0, 0, key.NextHash);
+            isTold = true;
+        }
+        isTold &= mesh is null || !await mesh.StepAsync();
+        if (mesh?.System is not { } system)
+        {
+            Forget();
+            return;
+        }
+        if (system != seenFrom)
+        {
+            // It has to find its place first: whoever is not in its mesh yet is not missed.
+            (seenFrom, hasGreeted) = (system, false);
+            missedFrom.Clear();
+        }
+        Greet(system);
+        var seen = See(system);
+        sight = seen;
+        if (!isTold || reports.IsDue(Time, seen.Reached, isWhole: seen.Reached == seen.Others && !system.IsAnyMissed))
+        {
+            await directory.PublishAsync(key.Hash, told, system.Port, seen.Reached, key.NextHash);
+            reports.Said(Time, seen.Reached);
+            isTold = true;
+        }
+    }
+
+    void Forget() => (sight, Reaches) = (null, new Dictionary<int, bool>());
+
+    /// <summary>The first extend by message compiles its way there and back: not a guest's, but one of a volume that no pool has.</summary>
+    void Greet(MeshSystem system)
+    {
+        if (!hasGreeted && directory.Spm is { } spm && spm != directory.Self && directory.Find(spm) is { } peer && system.Reaches(peer))
+        {
+            hasGreeted = true;
+            _ = system.AskAsync(peer, new ExtendMessage(new ExtendVolumeRequest(1, 1, 1, null) { Volume = $"{Guid.Empty}" }), Timeout.InfiniteTimeSpan, CancellationToken.None);
+        }
+    }
+
+    bool IsReadingDue()
+    {
+        var spm = directory.Spm;
+        if (spm != searched.Spm)
+        {
+            searched = (spm, 0);
+        }
+        if (spm is { } there && there != directory.Self && directory.Find(there) is null && searched.Looks < MostLooks)
+        {
+            searched.Looks++;
+            return true;
+        }
+        var isCurious = spm == directory.Self || sight is { } seen && seen.Reached < seen.Others;
+        return readAt is not { } at || Time - at >= (isCurious ? NetworkSight.ReadEvery : recordsPace);
+    }
+
+    /// <remarks>
+    /// Akka has each host watch nine others. In a larger pool these nine stand for all: a host that is cut off misses them, and one that is not
+    /// reaches them.
+    /// </remarks>
+    NetworkSight See(MeshSystem system)
+    {
+        var (others, members) = (directory.Others, system.Others);
+        foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.HostGeneration)).ToList())
+        {
+            missedFrom.Remove(gone);
+        }
+        var (reaches, watched) = (new Dictionary<int, bool>(), new List<SeenHost>());
+        foreach (var life in others.Select(peer => peer.HostGeneration))
+        {
+            var isMember = members.TryGetValue(life, out var seen);
+            // Once it was reached it is missed at once; before that it may be on its way.
+            var from = missedFrom[life] = seen.IsReached ? Time : missedFrom.GetValueOrDefault(life, Time + JoinPatience);
+            if (Time >= from)
+            {
+                reaches[life.Host] = seen.IsReached;
+                if (seen.IsOwnTrial || !isMember)
+                {
+                    watched.Add(reports.Of(Time, life.Host, seen.IsReached, directory.MayLead(life)));
+                }
+            }
+        }
+        TellChanges(reaches);
+        Reaches = reaches;
+        return NetworkSight.Of(watched);
+    }
+
+    void TellChanges(Dictionary<int, bool> now)
+    {
+        foreach (var (host, isReached) in now.Where(host => host.Value != Reaches.GetValueOrDefault(host.Key, true)))
+        {
+            if (isReached)
+            {
+                log.Say($"{directory.Call(host)} is reachable over the network again");
+            }
+            else
+            {
+                log.Warn($"{directory.Call(host)} is running but unreachable over the network: check the network between the two hosts");
+            }
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using System.Net;
+using Akka.Configuration;
+using OvirtSpm.Api.Http;
+
+namespace OvirtSpm.Node.Mesh;
+
+/// <summary>Where this host takes messages.</summary>
+/// <param name="Bind">The address that it listens on.</param>
+/// <param name="Told">What the others are told to use; messages for any other name are dropped.</param>
+/// <param name="Port">0 lets the kernel choose.</param>
+sealed record MeshSettings(IPAddress Bind, string Told, int Port)
+{
+    /// <summary>Above the answer for a volume in thousands of pieces. What is longer is refused before it is read.</summary>
+    public const int LargestMessageBytes = 4 << 20;
+
+    /// <summary>See <see cref="MeshAdmission"/>.</summary>
+    public int ConnectionsPerPeriod { get; init; } = ConnectionLimit.OfThisProcess() / 2;
+
+    static readonly string assembly = typeof(MeshSettings).Assembly.GetName().Name!;
+
+    /// <remarks>
+    /// A connection through a network that was cut is given up after 20 s, not two minutes: its TCP would find the way back ever later.
+    /// Two nodes could have one port if addresses were used again: .NET makes that SO_REUSEPORT, too. After a restart it works without.
+    /// Ticks are 100 ms because an idle node's time goes into them.
+    /// The type of an adapter has no blank in it: Akka would keep the quotes around it.
+    /// </remarks>
+    public Config Configuration(HostGeneration life) => ConfigurationFactory.ParseString($$"""
+        akka.loglevel = WARNING
+        akka.stdout-loglevel = OFF
+        akka.loggers = ["{{typeof(MeshLog).FullName}}, {{assembly}}"]
+        akka.log-dead-letters = off
+        akka.log-dead-letters-during-shutdown = off
+        akka.log-serializer-override-on-start = off
+        akka.coordinated-shutdown.terminate-actor-system = off
+        akka.coordinated-shutdown.exit-clr = off
+        akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
+        akka.coordinated-shutdown.run-by-actor-system-terminate = off
+        akka.scheduler.tick-duration = 100 ms
+        akka.actor.provider = cluster
+        akka.actor.serialization-settings.allow-unregistered-types = false
+        akka.actor.serializers.json = "{{typeof(NoForeignTypes).FullName}}, {{assembly}}"
+        akka.actor.serialization-identifiers { "{{typeof(NoForeignTypes).FullName}}, {{assembly}}" = 1 }
+        akka.remote.untrusted-mode = on
+        akka.remote.trusted-selection-paths = ["/user/node", "/system/cluster/core/daemon", "/system/cluster/heartbeatReceiver"]
+        akka.remote.transport-failure-detector.acceptable-heartbeat-pause = 20 s
+        akka.remote.log-remote-lifecycle-events = off
+        akka.remote.handshake-timeout = {{MeshAdmission.HandshakeSeconds}} s
+        akka.remote.adapters.admission = "{{typeof(MeshAdmission).FullName}},{{assembly}}"
+        akka.remote.dot-netty.tcp.applied-adapters = [admission]
+        spm.connections-per-period = {{ConnectionsPerPeriod}}
+        akka.remote.dot-netty.tcp.hostname = "{{Bind}}"
+        akka.remote.dot-netty.tcp.public-hostname = "{{Told}}"
+        akka.remote.dot-netty.tcp.port = {{Port}}
+        akka.remote.dot-netty.tcp.tcp-reuse-addr = off
+        akka.remote.dot-netty.tcp.enable-ssl = on
+        akka.remote.dot-netty.tcp.batching.enabled = off
+        akka.remote.dot-netty.tcp.maximum-frame-size = {{LargestMessageBytes}}b
+        akka.cluster.downing-provider-class = "{{typeof(LeaseDowning).FullName}}, {{assembly}}"
+        akka.cluster.run-coordinated-shutdown-when-down = off
+        akka.cluster.allow-weakly-up-members = 1 s
+        akka.cluster.log-info = off
+        akka.cluster.roles = ["{{life.Role}}"]
+        akka.cluster.scheduler.tick-duration = 100 ms
+        """);
+}

@@ -1,0 +1,109 @@
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using Prometheus;
+
+namespace OvirtSpm.Node.Metrics;
+
+/// <summary>One instrument as a metric of prometheus-net, under the name it has.</summary>
+sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
+{
+    readonly Lock making = new();
+    volatile Metric? metric;
+
+    /// <summary>Null unless the instrument is an observed gauge.</summary>
+    Gauge? gauge;
+
+    /// <summary>Label values of the series that the last two readings gave; empty unless the instrument is observed.</summary>
+    List<string[]> before = [], current = [];
+
+    public void Take(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        // A value that is not a number would make a sum not a number for ever.
+        if (!instrument.IsObservable && !double.IsFinite(value))
+        {
+            return;
+        }
+        // The tags of the first measurement are the metric's labels: an instrument with tags begins with 0 for each known value.
+        var into = metric ?? Make([.. tags.ToArray().Select(tag => tag.Key)]);
+        var values = into.Labels.Length == 0 ? [] : new string[into.Labels.Length];
+        for (var at = 0; at < values.Length; at++)
+        {
+            values[at] = ValueOf(into.Labels[at], tags);
+        }
+        into.Record(values, value);
+    }
+
+    /// <summary>What has not measured yet is shown, too: Prometheus sees no increase in a series that begins with its first event.</summary>
+    public void BeginReading()
+    {
+        if (!instrument.IsObservable)
+        {
+            _ = metric ?? Make([]);
+        }
+        (before, current) = (current, []);
+    }
+
+    /// <summary>An observed series that is not reported any more must not be shown with its last value.</summary>
+    public void EndReading()
+    {
+        foreach (var gone in before.Where(one => !current.Any(now => now.SequenceEqual(one))))
+        {
+            gauge!.WithLabels(gone).Unpublish();
+        }
+    }
+
+    static string ValueOf(string label, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        foreach (var (name, value) in tags)
+        {
+            if (name == label)
+            {
+                return value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
+            }
+        }
+        return "";
+    }
+
+    Metric Make(string[] labels)
+    {
+        lock (making)
+        {
+            return metric ??= instrument switch
+            {
+                Histogram<double> of => OfHistogram(of, labels),
+                { IsObservable: true } and not ObservableCounter<long> => OfGauge(labels),
+                _ => OfCounter(labels),
+            };
+        }
+    }
+
+    string Help => instrument.Description ?? "";
+
+    Metric OfCounter(string[] labels)
+    {
+        var counter = factory.CreateCounter(instrument.Name.EndsWith("_total", StringComparison.Ordinal) ? instrument.Name : $"{instrument.Name}_total", Help, labels);
+        return instrument.IsObservable
+            ? new(labels, (values, sum) => counter.WithLabels(values).IncTo(sum))
+            : new(labels, (values, value) => counter.WithLabels(values).Inc(value));
+    }
+
+    Metric OfHistogram(Histogram<double> histogram, string[] labels)
+    {
+        var buckets = histogram.Advice?.HistogramBucketBoundaries ?? throw new ArgumentException(
+            $"{instrument.Name} does not specify its buckets.");
+        var counts = factory.CreateHistogram(instrument.Name, Help, labels, new HistogramConfiguration { Buckets = [.. buckets] });
+        return new(labels, (values, value) => counts.WithLabels(values).Observe(value));
+    }
+
+    Metric OfGauge(string[] labels)
+    {
+        gauge = factory.CreateGauge(instrument.Name, Help, labels, new GaugeConfiguration { SuppressInitialValue = true });
+        return new(labels, (values, value) =>
+        {
+            current.Add(values);
+            gauge.WithLabels(values).Set(value);
+        });
+    }
+
+    sealed record Metric(string[] Labels, Action<string[], double> Record);
+}

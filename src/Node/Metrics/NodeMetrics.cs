@@ -1,0 +1,174 @@
+using System.Diagnostics.Metrics;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Node.Metrics;
+
+/// <summary>The instruments of one node: names, units and what each of them counts.</summary>
+/// <remarks>
+/// Each node makes its own and reads it with its own <see cref="MetricsPage"/>, so that several nodes in one
+/// process (tests, the demo) do not add up. Names are those a Prometheus query uses; durations are seconds.
+/// Recording is thread-safe and never throws.
+/// </remarks>
+public sealed class NodeMetrics : IDisposable
+{
+    public const string MeterName = "ovirt-spm";
+
+    /// <summary>The roles shown as a row of their own even while they are 0, so that a graph has no gaps.</summary>
+    public static readonly IReadOnlyList<string> Roles = ["joining", "following", "campaigning", "leading", "draining"];
+
+    static readonly double[] IoSeconds =
+        [0.0005, 0.001, 0.002, 0.003, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20];
+
+    static readonly double[] Requests = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000];
+
+    readonly Counter<long> messages, refused;
+    volatile Func<NodeReadings>? readings;
+
+    public NodeMetrics() : this(new Meter(MeterName))
+    {
+    }
+
+    /// <param name="meter">Owned from here on: disposed with this object. Whoever reads it listens already, or misses what begins with 0.</param>
+    public NodeMetrics(Meter meter)
+    {
+        Meter = meter;
+        LeaseRenewal = Histogram("spm_lease_renewal_seconds", "s", IoSeconds,
+            "Duration of one host id renewal, measured from before its first I/O.");
+        LeaseRenewalFailures = meter.CreateCounter<long>("spm_lease_renewal_failures_total", null, "Failed renewals.");
+        Takeovers = meter.CreateCounter<long>("spm_takeovers_total", null, "Times this node became SPM.");
+        Commits = meter.CreateCounter<long>("spm_commits_total", null, "Metadata commits acknowledged.");
+        CommitsUnacknowledged = meter.CreateCounter<long>(
+            "spm_commits_unacknowledged_total", null, "Metadata commits of unknown outcome: written, but not known to be durable before the deadline.");
+        CommitDuration = Histogram("spm_commit_seconds", "s", IoSeconds,
+            "Duration of one metadata commit, from its first write to its last flush.");
+        CommitStorage = Histogram("spm_commit_storage_seconds", "s", IoSeconds, "Time the LUN took to write and flush metadata and journal, for each commit.");
+        CommitRequests = Histogram("spm_commit_requests", null, Requests, "Requests per commit.");
+        Extends = meter.CreateCounter<long>("spm_extends_total", null, "Extend requests answered, by outcome.");
+        // Prometheus sees no increase in a series that begins with its first event. Who may not ask is refused before any of this.
+        foreach (var outcome in Enum.GetNames<RefusalCode>().Where(code => code is not (nameof(RefusalCode.Denied) or nameof(RefusalCode.Unsupported))).Select(code => code.ToLowerInvariant()).Prepend("done"))
+        {
+            Extends.Add(0, new KeyValuePair<string, object?>("outcome", outcome));
+        }
+        messages = meter.CreateCounter<long>("spm_messages_total", null, "Requests to other hosts, by transport.");
+        foreach (var way in new[] { "akka", "http" })
+        {
+            Asked(way, 0);
+        }
+        refused = meter.CreateCounter<long>("spm_peer_refused_total", null,
+            "Peers that failed verification as the expected host of this pool, by their key or by their response.");
+        foreach (var why in new[] { "key", "answer" })
+        {
+            PeerRefused(why, 0);
+        }
+        ForeignWrites = meter.CreateCounter<long>("spm_foreign_writes_total", null, "Metadata texts found that were not written by an SPM.");
+
+        StaleWrites = meter.CreateCounter<long>("spm_stale_writes_total", null, "Stale metadata writes of a former SPM that were found on disk and replaced from memory.");
+
+        Events = meter.CreateCounter<long>("spm_events_total", null, "Events of this host submitted to the pool's event log, by kind.");
+        foreach (var kind in EventKind.All)
+        {
+            Events.Add(0, new KeyValuePair<string, object?>("kind", kind));
+        }
+        EventsDropped = meter.CreateCounter<long>("spm_events_dropped_total", null,
+            "Events that are missing from the pool's event log, or not confirmed to be in it.");
+
+        Gauge("spm_lease_margin_seconds", "s", "Time until this node loses its host id unless it renews it; negative afterwards.", now => now.LeaseMarginSeconds);
+        Gauge("spm_epoch", null, "Version of the SPM lease last seen.", now => now.Epoch);
+        Gauge("spm_free_bytes", "By", "Unallocated bytes of the pool.", now => now.FreeBytes);
+        Gauge("spm_size_bytes", "By", "Bytes of the pool usable for volumes.", now => now.SizeBytes);
+        Gauge("spm_reserve_bytes", "By", "Bytes of the pool reserved for running guests.", now => now.ReserveBytes);
+        Gauge("spm_space_full_in_seconds", "s", "Time until the pool is full at the allocation rate of the last minutes; "
+            + "absent while nothing is being allocated.", now => now.SecondsToFull);
+        Gauge("spm_space_level", null, "0 ample, 1 low, 2 soon full, 3 only the reserve is left, 4 full.", now => now.SpaceLevel);
+        Gauge("spm_volumes", null, "Volumes in the pool.", now => now.Volumes);
+        Gauge("spm_nbd_held_writes", null, "Guest writes waiting past the end of their volume.", now => now.HeldWrites);
+        Gauge("spm_guests_on_storage_error", null,
+            "Watched guests that QEMU has paused on a storage error.", now => now.GuestsOnStorageError);
+        Gauge("spm_peers_reached", null,
+            "Hosts reachable from this host over the network; absent without host messaging.", now => now.PeersReached);
+        Gauge("spm_peers_unreachable", null, "Hosts that are alive on the LUN but unreachable from this host over the network; "
+            + "absent without host messaging.", now => now.PeersUnreachable);
+        Gauge("spm_watchdog_unsafe", null, "1 without a watchdog: a write already queued may land after the deadline.", now => now.WatchdogUnsafe ? 1 : 0);
+        Gauge("spm_watchdog_armed", null, "1 while the watchdog is armed and resets this host unless fed: "
+            + "the SPM lease or a write under it is outstanding.", now => now.WatchdogArmed ? 1 : 0);
+        meter.CreateObservableGauge("spm_device_paths", ObservePaths, null,
+            "Paths from this host to a multipath device of the domain, by state.");
+        meter.CreateObservableGauge("spm_role", ObserveRole, null, "1 for this node's current role, 0 for the others.");
+    }
+
+    public Meter Meter { get; }
+
+    public Histogram<double> LeaseRenewal { get; }
+
+    public Counter<long> LeaseRenewalFailures { get; }
+
+    public Counter<long> Takeovers { get; }
+
+    public Counter<long> Commits { get; }
+
+    public Counter<long> CommitsUnacknowledged { get; }
+
+    public Histogram<double> CommitDuration { get; }
+
+    public Histogram<double> CommitStorage { get; }
+
+    public Histogram<double> CommitRequests { get; }
+
+    /// <summary>Tag <c>outcome</c>; use <see cref="Extended"/>.</summary>
+    public Counter<long> Extends { get; }
+
+    public Counter<long> ForeignWrites { get; }
+
+    /// <summary>R6: found by the scrub or by a commit.</summary>
+    public Counter<long> StaleWrites { get; }
+
+    /// <summary>Tag <c>kind</c>; use <see cref="Noted"/>.</summary>
+    public Counter<long> Events { get; }
+
+    public Counter<long> EventsDropped { get; }
+
+    /// <summary>Where the gauges look. Asked several times per scrape, from the thread that scrapes; null shows no gauge.</summary>
+    public Func<NodeReadings>? Readings
+    {
+        get => readings;
+        set => readings = value;
+    }
+
+    // R1: only a commit whose deadline held after its last flush is counted as one.
+    public void Committed(TimeSpan took, int requests)
+    {
+        Commits.Add(1);
+        CommitDuration.Record(took.TotalSeconds);
+        CommitRequests.Record(requests);
+    }
+
+    /// <param name="outcome">A word out of a small fixed set, such as <c>done</c> or <c>pool_full</c>: each makes a series.</param>
+    public void Extended(string outcome) => Extends.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
+
+    public void Noted(string kind) => Events.Add(1, new KeyValuePair<string, object?>("kind", kind));
+
+    public void PeerRefused(string why, int count = 1) => refused.Add(count, new KeyValuePair<string, object?>("why", why));
+
+    /// <param name="way"><c>akka</c> or <c>http</c>.</param>
+    public void Asked(string way, int times = 1) => messages.Add(times, new KeyValuePair<string, object?>("way", way));
+
+    public void Dispose() => Meter.Dispose();
+
+    Histogram<double> Histogram(string name, string? unit, double[] bounds, string description) =>
+        Meter.CreateHistogram(name, unit, description, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = bounds });
+
+    void Gauge(string name, string? unit, string description, Func<NodeReadings, double?> read) =>
+        Meter.CreateObservableGauge(name, () => Observe(read), unit, description);
+
+    IEnumerable<Measurement<double>> Observe(Func<NodeReadings, double?> read) =>
+        readings?.Invoke() is { } now && read(now) is { } value ? [new Measurement<double>(value)] : [];
+
+    IEnumerable<Measurement<double>> ObservePaths() => (readings?.Invoke().Devices ?? []).SelectMany(device => new (string State, int Paths)[] { ("usable", device.Usable), ("failed", device.Failed) }.Select(some =>
+        new Measurement<double>(some.Paths, new KeyValuePair<string, object?>("device", device.Device), new KeyValuePair<string, object?>("state", some.State))));
+
+    IEnumerable<Measurement<double>> ObserveRole() =>
+        readings?.Invoke() is not { Role: var role }
+            ? []
+            : Roles.Append(role).Distinct(StringComparer.Ordinal).Select(
+                name => new Measurement<double>(name == role ? 1 : 0, new KeyValuePair<string, object?>("role", name)));
+}

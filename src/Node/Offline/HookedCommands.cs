@@ -1,0 +1,34 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.VolumeOps.Hooks;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>What a command asks of a domain without a node; hooks are told of what changes, before any lease is taken and after it is given back.</summary>
+sealed class HookedCommands(IStoragePool pool, PoolHooks hooks) : IStoragePool
+{
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
+        hooks.AskAsync(request, pool, () => pool.AskAsync(request, progress, stop), stop);
+
+    public ValueTask DisposeAsync() => pool.DisposeAsync();
+}
+
+/// <summary>The same for disks that come in.</summary>
+/// <param name="look">Answers what only reads.</param>
+sealed class HookedTransfer(IFileTransfer transfer, PoolHooks hooks, IStoragePool look) : IFileTransfer
+{
+    public Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
+        hooks.MakeAsync(HookVerb.Import, request, look, () => transfer.ImportAsync(request, file, progress, stop), stop);
+
+    public Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) => transfer.ExportAsync(reference, path, format, progress, stop);
+
+    public Task ExportSinceAsync(string reference, string since, string path, IProgress<double> progress, CancellationToken stop) =>
+        transfer.ExportSinceAsync(reference, since, path, progress, stop);
+
+    public async ValueTask DisposeAsync()
+    {
+        await transfer.DisposeAsync();
+        await look.DisposeAsync();
+    }
+}

@@ -1,0 +1,27 @@
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>A host of the pool that holds a host id for one verb, and nothing else.</summary>
+static class OfflineHost
+{
+    public static async Task<T> RunAsync<T>(
+        IControlArea domain, OfflinePorts ports, Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
+    {
+        var membership = await OfflineJoin.JoinAsync(domain, ports, new OfflineRetry(ports, stop), stop);
+        using var renewing = new CancellationTokenSource();
+        var renewal = membership.Keeper!.RunAsync(renewing.Token);
+        try
+        {
+            await domain.AdoptActivationsAsync(membership);
+            return await act(domain, membership);
+        }
+        finally
+        {
+            renewing.Cancel();
+            await renewal;
+            await membership.LeaveAsync();
+        }
+    }
+}

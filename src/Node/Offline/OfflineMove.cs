@@ -1,0 +1,47 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>One of the two domains of a move.</summary>
+/// <param name="Path">What the user called it.</param>
+/// <param name="Storage">Closed with it.</param>
+sealed record MoveEnd(
+    string Path, IDisposable Storage, Func<Task<Guid>> IdentifyAsync, Func<OfflinePorts, bool, CancellationToken, Task<OfflinePool>> OpenAsync)
+    : IDisposable
+{
+    public void Dispose() => Storage.Dispose();
+}
+
+/// <summary>Moves a volume between two domains, as the SPM of both for as long as that takes.</summary>
+static class OfflineMove
+{
+    /// <exception cref="Refusal">A node is SPM of one of them, or the volume cannot be moved.</exception>
+    public static async Task<VolumeReply> RunAsync(
+        MoveEnd from, MoveEnd to, OfflinePorts ports, string reference, bool wait, IProgress<double> progress, CancellationToken stop)
+    {
+        // Before anything is taken: of one domain, the second SPM would wait for the first.
+        var (here, there) = (await from.IdentifyAsync(), await to.IdentifyAsync());
+        if (here == there)
+        {
+            throw Refusal.Invalid($"{from.Path} and {to.Path} both contain domain {here}: a volume can only be moved to another domain.");
+        }
+        await using var source = await OpenAsync(from, ports, wait, stop);
+        await using var target = await OpenAsync(to, ports, wait, stop);
+        return await target.Pool.ReceiveVolumeAsync(source.Pool.Leaving(), reference, new RequestIds(0, RandomIdentity.Guid(ports.Choice)).Next(), progress, stop);
+    }
+
+    static async Task<OfflinePool> OpenAsync(MoveEnd end, OfflinePorts ports, bool wait, CancellationToken stop)
+    {
+        try
+        {
+            return await end.OpenAsync(ports, wait, stop);
+        }
+        catch (Refusal refused) when (refused.Code == RefusalCode.Conflict)
+        {
+            throw Refusal.Conflict($"{end.Path}: {refused.Message} With --lun a move needs exclusive access to both domains; "
+                + "while their nodes are running, use --url and --to-url instead.");
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>The pool of one command without a node: joins with a host id that no node has, takes the SPM lease, renews, gives both back (R20).</summary>
+sealed class OfflinePool : IStoragePool
+{
+    readonly OfflineSpm spm;
+    readonly ITerm term;
+    readonly Task writing;
+
+    OfflinePool(OfflineSpm spm, ITerm term, ILeadingPool pool)
+    {
+        (this.spm, this.term, Pool) = (spm, term, pool);
+        writing = term.RunAsync();
+    }
+
+    /// <summary>For what is not a request: files and other domains.</summary>
+    public ILeadingPool Pool { get; }
+
+    /// <param name="wait">When the SPM does not answer, wait until it is proven dead.</param>
+    /// <exception cref="Refusal">A living SPM (named with its URL), no free offline host id, or a domain that cannot be believed.</exception>
+    public static async Task<OfflinePool> OpenAsync(
+        IControlArea ground, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin,
+        Func<ITerm, Membership, Task<ILeadingPool>> lead, CancellationToken stop)
+    {
+        var spm = await OfflineSpm.JoinAsync(ground, ports, stop);
+        var membership = spm.Membership;
+        try
+        {
+            await RefuseStrangersAsync(ground, membership, ports, wait, stop);
+            var term = await spm.LeadAsync<ITerm>(wait, async fence => await begin(fence, membership) switch
+            {
+                TermStart.Begun begun => new Led<ITerm>.Done(begun.Term),
+                TermStart.EpochNotAbove not => new Led<ITerm>.EpochNotAbove(not.EpochOnDisk),
+                var failed => throw Refusal.Damaged(
+                    $"the SPM lease was acquired, but the takeover failed: {((TermStart.Failed)failed).Why}"),
+            }, stop);
+            // Its writer runs from here on: what is brought to its end needs it.
+            var opened = new OfflinePool(spm, term, await lead(term, membership));
+            await opened.Pool.RecoverOnceAsync();
+            return opened;
+        }
+        catch
+        {
+            await spm.DisposeAsync();
+            throw;
+        }
+    }
+
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
+        Pool.AskAsync(request, progress, stop);
+
+    public async ValueTask DisposeAsync()
+    {
+        term.StopAccepting();
+        await writing;
+        await spm.DisposeAsync();
+    }
+
+    /// <summary>R23: not beside a host that has no record of ours, unless it is proven dead.</summary>
+    static async Task RefuseStrangersAsync(
+        IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
+    {
+        var strange = await membership.StrangersOnDiskAsync();
+        if (strange.Count == 0)
+        {
+            return;
+        }
+        if (!wait)
+        {
+            throw Refusal.Conflict(
+                $"{strange[0].Name} is held by a program without a host record: oVirt may be running this pool, or a node is just "
+                    + "starting. Send the request there; if that host is dead, --wait takes over once that is confirmed.");
+        }
+        if (await new HostWatch(domain, ports.BootClock).FindLivingAsync(strange, stop) is { } living)
+        {
+            throw Refusal.Conflict($"{living.Name} is alive but has no ovirt-spm host record: oVirt is running this pool, "
+                + "or a node is just starting. Send the request there.");
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.Leases.Resource;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>One verb's time under a host id that no node has, and as SPM (R20): joined, renewed, led, and everything given back.</summary>
+sealed class OfflineSpm : IAsyncDisposable
+{
+    internal static readonly TimeSpan FenceMargin = TimeSpan.FromMilliseconds(200);
+    const int MostTries = 3;
+
+    readonly IControlArea ground;
+    readonly OfflinePorts ports;
+    readonly OfflineRetry patience;
+    readonly ResourceLease lease;
+    readonly CancellationTokenSource renewing = new();
+    readonly Task<LeaseLost> renewal;
+    PoolFence? fence;
+
+    OfflineSpm(IControlArea ground, OfflinePorts ports, OfflineRetry patience, Membership membership)
+    {
+        (this.ground, this.ports, this.patience, Membership, lease) = (ground, ports, patience, membership, membership.SpmLease!);
+        renewal = membership.Keeper!.RunAsync(renewing.Token);
+    }
+
+    public Membership Membership { get; }
+
+    /// <exception cref="Refusal">No host id for offline verbs is free, or none can be believed.</exception>
+    public static async Task<OfflineSpm> JoinAsync(IControlArea ground, OfflinePorts ports, CancellationToken stop)
+    {
+        var patience = new OfflineRetry(ports, stop);
+        return new OfflineSpm(ground, ports, patience, await OfflineJoin.JoinAsync(ground, ports, patience, stop));
+    }
+
+    /// <summary>Takes the lease and does what is to be done under it. The fence holds until this object is disposed, if it was done.</summary>
+    /// <param name="wait">When the owner does not answer, wait until it is proven dead.</param>
+    /// <exception cref="Refusal">Somebody else is SPM, or may be.</exception>
+    public async Task<T> LeadAsync<T>(bool wait, Func<PoolFence, Task<Led<T>>> act, CancellationToken stop)
+    {
+        var minimum = 0ul;
+        for (var tries = 0; tries < MostTries; tries++)
+        {
+            var acquired = await AcquireAsync(new AcquireOptions(WaitForDeadOwner: wait, MinimumVersion: minimum), stop);
+            if (acquired is not AcquireOutcome.Acquired { LeaseVersion: var version })
+            {
+                throw NotAcquired(acquired);
+            }
+            fence = new PoolFence(version, margin => lease.MayWrite(version, margin), FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);
+            if (ground.RefusesLateWrites && Membership.Guard.Begin(fence, () => Membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
+            {
+                throw Refusal.Unavailable($"cannot take over the pool: {unguarded}. Try again.");
+            }
+            switch (await act(fence))
+            {
+                case Led<T>.Done done:
+                    return done.Result;
+                case Led<T>.EpochNotAbove not:
+                    minimum = not.EpochOnDisk; // R22
+                    break;
+            }
+            await Membership.Guard.EndAsync(fence, ground.WhenControlWritesReturnedAsync);
+            fence.Close("the epoch on disk is not below this one");
+            await lease.ReleaseAsync();
+        }
+        throw Refusal.Unavailable("the epoch on disk kept increasing while this command tried to take over the pool: "
+            + "another SPM is active. Use --url, or try again when it has stopped.");
+    }
+
+    /// <summary>R8: first the lease, once no write under it is on its way, then the host id. The storage is closed.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        fence?.Close("the command has finished");
+        await ground.WhenAllWritesReturnedAsync();
+        if (fence is not null)
+        {
+            await Membership.Guard.EndAsync(fence, () => Task.CompletedTask);
+        }
+        if (Membership.IsValid)
+        {
+            await lease.ReleaseAsync();
+        }
+        renewing.Cancel();
+        await renewal;
+        await Membership.LeaveAsync();
+        ground.Dispose();
+        renewing.Dispose();
+    }
+
+    /// <summary>Other offline verbs are waited for: each holds the pool for seconds. A node that is SPM is not: it answers with --url.</summary>
+    async Task<AcquireOutcome> AcquireAsync(AcquireOptions options, CancellationToken stop)
+    {
+        while (true)
+        {
+            var outcome = await lease.AcquireAsync(options, stop);
+            var other = outcome switch
+            {
+                AcquireOutcome.OwnedByLiveHost live when OfflineHostIds.IsOffline(live.OwnerId, live.Name) => live.OwnerId,
+                AcquireOutcome.OwnerMayLive maybe when OfflineHostIds.IsOffline(maybe.OwnerId, maybe.Name) => maybe.OwnerId,
+                AcquireOutcome.Contended => 0,
+                _ => -1,
+            };
+            if (other < 0 || !await patience.WaitAsync(other == 0 ? "other offline commands"
+                : $"another offline command (host id {other})"))
+            {
+                return outcome;
+            }
+        }
+    }
+
+    Refusal NotAcquired(AcquireOutcome outcome) => outcome switch
+    {
+        AcquireOutcome.OwnedByLiveHost live when OfflineHostIds.IsOffline(live.OwnerId, live.Name) => Refusal.Conflict(
+            $"another offline command (host id {live.OwnerId}) is running on this LUN and did not finish within "
+                + $"{OfflineRetry.Limit.TotalSeconds:0} s. Try again when it has finished."),
+        AcquireOutcome.OwnerMayLive maybe when OfflineHostIds.IsOffline(maybe.OwnerId, maybe.Name) => Refusal.Conflict(
+            $"an offline command on another host (host id {maybe.OwnerId}) holds the SPM lease and is not renewing it. If it is dead, "
+                + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
+        AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict(
+            $"the SPM is alive: {Name(live.OwnerId, live.Generation)}. Connect to it with --url instead of --lun."),
+        AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
+            $"the SPM is {Name(maybe.OwnerId, maybe.Generation)}; connect to it with --url. If that host is dead, "
+                + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
+        AcquireOutcome.Refused refused => Refusal.Damaged(
+            $"the SPM lease cannot be acquired: {refused.Text} (byte {refused.SectorOffsetBytes} of its area)."),
+        _ => Refusal.Unavailable($"the SPM lease was not acquired: {outcome}. Try again."),
+    };
+
+    string Name(int hostId, ulong generation) =>
+        Membership.RecordOf(hostId, generation) is { } record
+            ? $"host {hostId}, '{record.Name}'{(record.Url.Length > 0 ? $" at {record.Url}" : " (an offline command)")}"
+            : $"host {hostId}";
+}
+
+/// <summary>What one try under the SPM lease came to.</summary>
+abstract record Led<T>
+{
+    public sealed record Done(T Result) : Led<T>;
+
+    /// <summary>R22: metadata of this or a higher epoch is on disk; the lease's version must be raised above it first.</summary>
+    public sealed record EpochNotAbove(ulong EpochOnDisk) : Led<T>;
+}

@@ -1,0 +1,130 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.Leases.Resource;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>A host id and the SPM lease of a domain without records of ours, for one verb: no record, no map, only what sanlock sees.</summary>
+/// <remarks>R22, R23: taken only when nobody else is in the domain; with the lease held, no VDSM can become SPM meanwhile.</remarks>
+sealed class OvirtDomainLease
+{
+    readonly IOvirtLeases domain;
+    readonly LeaseKeeper keeper;
+    readonly ResourceLease lease;
+    readonly CancellationTokenSource renewing = new();
+    readonly Task<LeaseLost> renewal;
+
+    OvirtDomainLease(IOvirtLeases domain, LeaseKeeper keeper, ResourceLease lease)
+    {
+        (this.domain, this.keeper, this.lease) = (domain, keeper, lease);
+        renewal = keeper.RunAsync(renewing.Token);
+    }
+
+    /// <summary>What every write of the tenure asks.</summary>
+    public PoolFence Fence { get; private set; } = null!;
+
+    /// <param name="what">What is not done when it is refused, e.g. "the domain is not adopted".</param>
+    /// <exception cref="Refusal">A host is in the domain, the SPM lease is held, or a lease cannot be believed.</exception>
+    public static async Task<OvirtDomainLease> TakeAsync(IOvirtLeases domain, OfflinePorts ports, AdoptionOptions options, string what, CancellationToken stop)
+    {
+        what = $"{domain.Path}: {what}";
+        var watch = new HostWatch(domain, ports.BootClock);
+        var held = await watch.HeldAsync();
+        var identity = Seat(domain, ports, held) ?? throw Refusal.Conflict(
+            $"{what}: the host ids for offline commands ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use by other hosts or by "
+                + "another command on this host. Try again when it has finished.");
+        // Under our own name and with R7's lock in hand, a crashed verb's life is over.
+        held = [.. held.Where(holder => holder.HostId != identity.HostId)];
+        if (held is [var first, ..] && !options.Wait)
+        {
+            throw Refusal.Conflict(
+                $"{what}: {first.Name} is held: oVirt uses this domain (R23). Put it into maintenance there; if that host crashed, "
+                    + "--wait continues once that is confirmed.");
+        }
+        if (await watch.FindLivingAsync(held, stop) is { } living)
+        {
+            throw Refusal.Conflict($"{what}: {living.Name} is alive or in an unknown state: oVirt uses this domain (R23). "
+                + "Put it into maintenance there first.");
+        }
+        var keeper = new LeaseKeeper(
+            domain.Ids, domain.Geometry, domain.Lockspace, identity.HostId, identity.LeaseName,
+            new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(options.WatchdogTimeoutSeconds)), ports.BootClock, ports.Choice, (_, _) => null);
+        if (await keeper.JoinAsync(stop) is var joined and not JoinOutcome.Joined)
+        {
+            throw Refusal.Unavailable(
+                $"{what}: host id {identity.HostId} was not acquired: {joined}. Try again, or run 'spm domain check'.");
+        }
+        var lease = new ResourceLease(
+            domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, keeper, ports.BootClock,
+            ports.Choice);
+        var tenure = new OvirtDomainLease(domain, keeper, lease);
+        try
+        {
+            await tenure.LeadAsync(ports, options.Wait, what, stop);
+            foreach (var holder in await watch.HeldAsync())
+            {
+                // Whoever came while we joined; those that were watched and are dead stand there as before.
+                if (holder.HostId != identity.HostId && !held.Any(dead => dead.IsSameLife(holder)))
+                {
+                    throw Refusal.Conflict($"{what}: {holder.Name} has joined in the meantime: oVirt uses this domain (R23). "
+                        + "Put it into maintenance there first.");
+                }
+            }
+            return tenure;
+        }
+        catch
+        {
+            await tenure.LeaveAsync();
+            throw;
+        }
+    }
+
+    /// <summary>R8: the lease first, once no write under it is on its way, then the host id.</summary>
+    public async Task LeaveAsync()
+    {
+        Fence?.Close("the command has finished");
+        await domain.WhenAllWritesReturnedAsync();
+        if (keeper.Deadline.Holds())
+        {
+            await lease.ReleaseAsync();
+        }
+        renewing.Cancel();
+        await renewal;
+        await keeper.LeaveAsync();
+        renewing.Dispose();
+    }
+
+    async Task LeadAsync(OfflinePorts ports, bool wait, string what, CancellationToken stop)
+    {
+        var acquired = await lease.AcquireAsync(new AcquireOptions(WaitForDeadOwner: wait), stop);
+        if (acquired is not AcquireOutcome.Acquired { LeaseVersion: var version })
+        {
+            throw acquired switch
+            {
+                AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"{what}: host id {live.OwnerId} ('{live.Name}') holds the SPM "
+                    + "lease and is alive: it is oVirt's SPM. Put the domain into maintenance there first."),
+                AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
+                    $"{what}: host id {maybe.OwnerId} ('{maybe.Name}') holds the SPM lease and may be alive. If it is dead, "
+                        + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
+                AcquireOutcome.Refused refused => Refusal.Damaged(
+                    $"{what}: the SPM lease cannot be acquired: {refused.Text} (byte {refused.SectorOffsetBytes} of 'leases')."),
+                _ => Refusal.Unavailable($"{what}: the SPM lease was not acquired: {acquired}. Try again."),
+            };
+        }
+        Fence = new PoolFence(version, margin => lease.MayWrite(version, margin), OfflineSpm.FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);
+    }
+
+    /// <summary>What a crashed verb of this machine left comes first; then an id that nobody holds. R7's lock is taken with it.</summary>
+    static HostIdentity? Seat(IOvirtLeases domain, OfflinePorts ports, IReadOnlyList<HostHolder> held)
+    {
+        var names = held.ToDictionary(holder => holder.HostId, holder => holder.Lease?.Resource.ToString());
+        return Enumerable.Range(OfflineHostIds.First, OfflineHostIds.Last - OfflineHostIds.First + 1)
+            .Select(ports.Identity)
+            .Where(identity => !names.TryGetValue(identity.HostId, out var name) || name == identity.LeaseName)
+            .OrderBy(identity => names.ContainsKey(identity.HostId) ? 0 : 1)
+            .FirstOrDefault(identity => domain.TryLockHostId(identity.HostId));
+    }
+}

@@ -1,0 +1,256 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.Leases.Resource;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Node.Roles;
+
+/// <summary>One term: the pool taken over, served, and given back.</summary>
+sealed partial class SpmRole
+{
+    /// <summary>R26: half of what there is before the machine sleeps. Whoever is not ready then finds the lease released.</summary>
+    /// <remarks>A released lease may be taken at once; one that is left behind only when its owner is proven dead.</remarks>
+    static readonly TimeSpan SleepPatience = SleepWatch.TermLimit / 2;
+
+    HandOverOrder? order;
+    bool steppedDown;
+
+    /// <summary>R25: of the deadline, in which a term must end in order.</summary>
+    TimeSpan Margin => membership.Ground.Timing.IoTimeout / 2;
+
+    /// <summary>Until the term is over if no renewal follows; a little more, so that it is over then.</summary>
+    TimeSpan TermLeft => TimeSpan.FromMilliseconds(1) + (membership.Keeper?.Deadline.Margin is { } left && left > Margin ? left - Margin : TimeSpan.Zero);
+
+    TimeSpan NextWatch => Least(TermLeft, pace.Requests);
+
+    static TimeSpan Least(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    /// <summary>Brings to an end what a former SPM left open, while the term lasts (C8).</summary>
+    public Func<ITerm, CancellationToken, Task>? Recover { get; init; }
+
+    /// <returns>R22: the version that the next attempt must exceed; and whether the pool could not be taken over.</returns>
+    async Task<(ulong MinimumVersion, bool Failed)> LeadAsync(ulong version, ResourceLease lease, Task<LeaseLost> lost, CancellationToken stop)
+    {
+        // What is left must be enough to get from the question "may I?" to the device, and, when nothing is under way, to end the term in
+        // order before the kernel kills this process at the deadline (R25).
+        var fence = new PoolFence(version, margin => lease.MayWrite(version, margin), Margin, clock, lease.ConfirmWithHostIdAsync);
+        Departure? leaving = null;
+        var unguarded = membership.Guard.Begin(fence, () => membership.Keeper!.Deadline.ExpiresAt);
+        try
+        {
+            if (unguarded is not null)
+            {
+                // R21: others count on being told the truth about this host's watchdog.
+                problems.Note(RoleProblem.Takeover,
+                    $"acquired the SPM lease, version {version}, but could not take over the pool: {unguarded}");
+                return (0, true);
+            }
+            _ = DisarmInTimeAsync(fence);
+            var beginning = pool.BeginAsync(fence);
+            // A takeover whose storage never answers must not outlast the host id: nobody would join again.
+            if (await Task.WhenAny(beginning, lost) != beginning)
+            {
+                return (0, false);
+            }
+            switch (await beginning)
+            {
+                case TermStart.EpochNotAbove not:
+                    log.Say($"epoch {not.EpochOnDisk} is on disk, and lease version {version} is not above it: acquiring a higher one");
+                    return (not.EpochOnDisk, false);
+                case TermStart.Failed failed:
+                    problems.Note(RoleProblem.Takeover,
+                        $"acquired the SPM lease, version {version}, but could not take over the pool: {failed.Why}");
+                    return (0, true);
+                case TermStart.Begun begun:
+                    leaving = await ServeAsync(begun.Term, lease, lost, stop);
+                    return (0, false);
+                default:
+                    throw new InvalidOperationException("a closed set of outcomes");
+            }
+        }
+        finally
+        {
+            fence.Close("the term ended");
+            // R8: the lease is given back only when nothing written under it is still on its way.
+            await Task.WhenAny(membership.Guard.EndAsync(fence, membership.Ground.WhenControlWritesReturnedAsync), lost);
+            var released = !lost.IsCompleted && await ReleaseAsync(lease);
+            if (leaving is not null)
+            {
+                await DepartAsync(leaving, version, released, ends: stop.IsCancellationRequested || Sleep.IsClosed);
+            }
+        }
+    }
+
+    /// <returns>Who was made ready to follow; null when the term ended in another way.</returns>
+    async Task<Departure?> ServeAsync(ITerm begun, ResourceLease lease, Task<LeaseLost> lost, CancellationToken stop)
+    {
+        var epoch = begun.Fence.Epoch;
+        term = begun;
+        Role = RoleName.Leading;
+        TellLook();
+        pool.Begun();
+        log.Say($"SPM with epoch {epoch}{(begun.Seqno is { } seqno ? $", seqno {seqno}" : "")}");
+        NoteTerm(epoch);
+        problems.Clear();
+        isolation.BeginTerm(Now, epoch);
+        foreach (var note in begun.Notes)
+        {
+            log.Warn(note);
+        }
+        _ = succession?.TakenAsync(epoch);
+        var writing = begun.RunAsync();
+        using var ending = new CancellationTokenSource();
+        _ = RecoverAsync(begun, ending.Token);
+        var reasons = new StepDownReasons(Now, pace.Requests);
+        var look = Task.CompletedTask;
+        Departure? leaving = null;
+        try
+        {
+            while (leaving is null && !writing.IsCompleted && !lost.IsCompleted && begun.Fence.MayWrite())
+            {
+                if (stop.IsCancellationRequested || Sleep.IsClosed)
+                {
+                    var why = stop.IsCancellationRequested ? "this node is stopping" : "this machine is going to sleep";
+                    // Now: a moment later the lease is gone, and then this process.
+                    NoteSteppingDown(epoch, why);
+                    leaving = await PrepareAsync(new HandOverOrder(null, why), begun, writing, lost) ?? new Departure(null, null);
+                    break;
+                }
+                if ((Interlocked.Exchange(ref order, null) ?? reasons.Next(Now, leader, epoch, membership.Wishes, health?.Illness)) is { } wanted)
+                {
+                    leaving = await PrepareAsync(wanted, begun, writing, lost);
+                    continue;
+                }
+                LookAround();
+                // R23: beside a stranger nobody would take the role, not even this host again.
+                if (isolation.WhyStepDown(Now) is { } cutOff && membership.Strangers().Count == 0)
+                {
+                    isolation.GiveAway(epoch);
+                    leaving = new Departure(new HandOverOrder(null, cutOff), null);
+                    break;
+                }
+                if (look.IsCompleted && reasons.LookIsDue(Now))
+                {
+                    look = LookAsync(lease);
+                }
+                await PauseAsync(writing, lost, stop);
+            }
+            Role = RoleName.Draining;
+            if (lost.IsCompleted || !begun.Fence.MayWrite())
+            {
+                begun.Fence.Close(lost.IsCompleted ? (await lost).Text : "the deadline of the host id passed");
+            }
+            return leaving;
+        }
+        finally
+        {
+            term = null;
+            problems.Set(RoleProblem.HandOver, null);
+            EndLeftoverOrder();
+            if (leaving is not null)
+            {
+                leaving.StoppedAt = clock.GetTimestamp();
+            }
+            // What it has under way asks the fence like everybody else; its commits end with the worker.
+            ending.Cancel();
+            begun.StopAccepting();
+            await Task.WhenAny(writing, lost);
+            log.Tell(begun.Fence.ClosedBecause is null ? LogLevel.Information : LogLevel.Warning, $"no longer SPM: {begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over"}");
+            NoteSteppingDown(epoch, begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over");
+            // A look of ours that is still out would be taken for the one after the release.
+            await look;
+        }
+    }
+
+    void NoteTerm(ulong epoch)
+    {
+        steppedDown = false;
+        // What this life of the host did as SPM is told already.
+        if (former is { } seen && (seen.OwnerId, seen.Generation) != (membership.Identity.HostId, membership.Generation))
+        {
+            var host = membership.Keeper?.Hosts.Find(seen.OwnerId);
+            var silent = host is { } known && known.Generation == seen.Generation ? Now - known.Since : (TimeSpan?)null;
+            if (FormerTerm.Describe(seen, KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name), silent, heard) is { } before)
+            {
+                History.Note(before);
+            }
+        }
+        History.Note(PoolEvent.Of(EventKind.Led, $"'{membership.Identity.Name}' is the SPM, epoch {epoch}") with { Epoch = epoch });
+    }
+
+    void NoteSteppingDown(ulong epoch, string why)
+    {
+        if (!steppedDown)
+        {
+            steppedDown = true;
+            History.Note(PoolEvent.Of(EventKind.SteppedDown,
+                $"'{membership.Identity.Name}' is no longer the SPM: {why}") with { Epoch = epoch });
+        }
+    }
+
+    async Task RecoverAsync(ITerm begun, CancellationToken ending)
+    {
+        try
+        {
+            await (Recover?.Invoke(begun, ending) ?? Task.CompletedTask);
+        }
+        catch (Exception broken)
+        {
+            // S4: what cannot even be judged ends the term, not silently the recovery.
+            begun.Fence.Close($"the recovery of unfinished operations failed: {broken.Message}");
+        }
+    }
+
+    /// <summary>A search for somebody who is ready takes as long as they take to answer; the term may end meanwhile.</summary>
+    async Task<Departure?> PrepareAsync(HandOverOrder wanted, ITerm begun, Task writing, Task lost)
+    {
+        var preparing = PrepareAsync(wanted, begun.Fence.Epoch);
+        TimeSpan? sleepsSince = null;
+        while (!preparing.IsCompleted && !writing.IsCompleted && !lost.IsCompleted && begun.Fence.MayWrite())
+        {
+            if (Sleep.IsClosed && Now - (sleepsSince ??= Now) > SleepPatience)
+            {
+                wanted.End(new HandOverEnd.Stayed("this machine is going to sleep"));
+                return null;
+            }
+            await Task.WhenAny(preparing, writing, lost, Pause.ForAsync(Least(NextWatch, SleepPatience / 4), clock, CancellationToken.None));
+        }
+        if (preparing.IsCompleted)
+        {
+            return await preparing;
+        }
+        wanted.End(new HandOverEnd.Stayed("the term ended in the meantime"));
+        return null;
+    }
+
+    /// <summary>R21: a host whose reads hang while no write is on its way lives, whatever else of the term has not ended at the deadline.</summary>
+    async Task DisarmInTimeAsync(PoolFence fence)
+    {
+        while (fence.MayWrite())
+        {
+            await Pause.ForAsync(TermLeft, clock, CancellationToken.None);
+        }
+        fence.Close("the deadline of the host id passed");
+        await membership.Guard.DisarmAsync(fence, membership.Ground.WhenControlWritesReturnedAsync);
+    }
+
+    async Task PauseAsync(Task writing, Task<LeaseLost> lost, CancellationToken stop)
+    {
+        var poke = poked;
+        await Task.WhenAny(writing, lost, Pause.ForAsync(NextWatch, clock, stop), poke.Task);
+        if (poke.Task.IsCompleted)
+        {
+            poked = Signal();
+        }
+    }
+
+    /// <summary>A term that ends as planned.</summary>
+    sealed record Departure(HandOverOrder? Order, HostRecord? Successor)
+    {
+        public long StoppedAt { get; set; }
+    }
+}

@@ -1,0 +1,28 @@
+using OvirtSpm.Linux.Watchdogs;
+
+namespace OvirtSpm.Node.Setup;
+
+/// <summary>What can reset this host when it hangs. Looks without opening anything: an open watchdog counts down.</summary>
+static class HostWatchdog
+{
+    const string Device = "/dev/watchdog";
+
+    /// <returns>As <c>--watchdog</c> takes it, and what to say of it.</returns>
+    public static (string Setting, string Words) Find()
+    {
+        var problem = Problem(Device)
+            ?? (WatchdogFile.IsActive(WatchdogFile.FirstWatchdog) ? $"{Device} is in use, for example by systemd or watchdog-mux" : null);
+        return (Problem("wdmd") is null ? "wdmd" : problem is null ? Device : null) is { } usable
+            ? (usable, $"{usable}: resets this host if it hangs")
+            : ("none", $"none: {problem}. If this host hangs, a late write may reach the LUN");
+    }
+
+    /// <param name="setting">What a node is given; not <c>none</c>.</param>
+    /// <returns>Why a node cannot use it; null when it can, as far as is seen from outside.</returns>
+    public static string? Problem(string setting) =>
+        setting == "wdmd" ? File.Exists(WdmdWatchdog.DefaultSocket) ? null
+            : $"wdmd is not running ({WdmdWatchdog.DefaultSocket} does not exist)"
+        : !File.Exists(setting) ? $"{setting} does not exist; load its driver"
+        : new WatchdogFile(setting).IsUnstoppable ? $"{setting} cannot be stopped once opened (nowayout); "
+            + "load its driver with nowayout=0" : null;
+}

@@ -1,0 +1,128 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Leases;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Watchdogs;
+using OvirtSpm.Node.Auth;
+using OvirtSpm.Node.Events;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Metrics;
+using OvirtSpm.Node.Roles;
+using OvirtSpm.VolumeOps.Hooks;
+
+namespace OvirtSpm.Node.Startup;
+
+/// <summary>Wires a node: the one place where its ports meet the kernel.</summary>
+static class NodeComposition
+{
+    /// <param name="kind">Adds what differs between the kinds of domain.</param>
+    public static (HostNode Node, INodeService Service, KindParts Kind) CreateNode(
+        NodeServices services, IControlArea ground, Func<NodeParts, KindParts> kind)
+    {
+        var (options, address, metrics, page, log) = (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
+        var identity = new HostIdentity(
+            options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
+        var health = new HostHealth(ground.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
+        var (watchdogKind, watchdog) = Watchdog(options, ground, log);
+        var enforcer = new DeadlineEnforcer(watchdogKind, watchdog, options.KillTimer ? new KillTimer() : null, ground.Timing.Expiry, health);
+        var membership = new Membership(ground, identity, ground.Timing, ThisHost.BootClock, ThisHost.Choice, guard: enforcer);
+        var sockets = SocketPlace.Of(options, ground.Uuid);
+        var guestGroup = NodeParts.PrepareSockets(options, sockets);
+        HostNode? node = null;
+        INodeService? answering = null;
+        var peers = PeerMessages.Create(options, ground, membership, address, () => node!.SpmRole, () => answering!, metrics, log);
+        var events = new EventArea(ground);
+        var history = new HistoryQueue(
+            identity, () => node!.SpmRole?.Term?.Fence, () => node!.Leader(), peers.Events, fence => new TermHistory(new EventStore(events, fence)), ThisHost.BootClock)
+        {
+            OnNoted = metrics.Noted, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn(
+                $"the pool's event log cannot be written at the moment: {why}"),
+        };
+        var parts = kind(new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log));
+        node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
+        {
+            Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history, Openings = [.. Openings(options)],
+            DataPath = parts.DataPath,
+        };
+        node.SleepWatch = Sleep(options, ground, node.Sleep, log);
+        metrics.Readings = () => Read(node);
+        node.People = KeepAuthority(options, ground, node, peers.Members, address, log);
+        var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
+        var live = new LiveHost(
+            membership, parts.Volumes.Layers, () => parts.Volumes.Active, parts.Guests, () => answering!, node.Leader,
+            new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log);
+        var tasks = new GuestTasks(live, hooks, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
+        node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
+        answering = new NodeService(node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
+            hooks) { GuestTasks = tasks };
+        return (node, answering, parts);
+    }
+
+    static AuthorityKeeper KeepAuthority(
+        NodeOptions options, IControlArea ground, HostNode node, IMembers members, NodeAddress address, ILogger log)
+    {
+        var keys = new AuthorityKeys(members, node.Membership);
+        var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
+        // What cannot be used is refused now, not when somebody connects.
+        _ = instead?.Context;
+        return new AuthorityKeeper(
+            ground, options.State, () => node.Pool, keys.AskAsync,
+            () => [options.Name!, new Uri(address.Url).Host.Trim('[', ']'), "localhost", $"{IPAddress.Loopback}", $"{IPAddress.IPv6Loopback}", .. ThisHost.Names(), .. ThisHost.Addresses().Select(own => $"{own}")],
+            ThisHost.BootClock, log) { Instead = instead };
+    }
+
+    /// <summary>What the settings leave open, as 'spm status' warns of it.</summary>
+    static IEnumerable<string> Openings(NodeOptions options)
+    {
+        if (options.InsecureListen)
+        {
+            yield return $"any client that can reach {options.Listen} over the network has full access (--insecure-listen): only the hosts "
+                + "of the pool should be able to reach it";
+        }
+        else if (options.Loopback == "open")
+        {
+            yield return "unsafe: every user of this host has full access (--loopback open)";
+        }
+    }
+
+    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea ground, ILogger log) =>
+        options.Watchdog switch
+    {
+        "none" => (WatchdogKind.None, ground.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
+        "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)),
+        var path => (WatchdogKind.Device, new DeviceWatchdog(new WatchdogFile(path), ThisHost.BootClock, log)),
+    };
+
+    /// <summary>R26: not said where nobody chose it and systemd does not run, as in most containers: nobody puts these to sleep one by one.</summary>
+    static SleepWatch? Sleep(NodeOptions options, IControlArea ground, SleepGate gate, ILogger log)
+    {
+        var mayExpect = options.Sleep is not null || Directory.Exists("/run/systemd/system");
+        if (options.Sleep == "none" || !mayExpect && !File.Exists(LogindSleep.DefaultSocket))
+        {
+            return null;
+        }
+        return new SleepWatch(new LogindSleep(LogindSleep.Address, $"spm {ground.Uuid} {options.HostId}"), gate, ThisHost.BootClock, log, mayExpect);
+    }
+
+    static NodeReadings Read(HostNode node)
+    {
+        var (term, pool) = (node.SpmRole?.Term, node.Pool);
+        var space = pool?.Space();
+        return new NodeReadings(
+            node.Role.ToString().ToLowerInvariant(), term?.Fence.Epoch ?? node.SpmRole?.Leader?.LeaseVersion ?? 0,
+            node.Membership.Keeper?.Deadline is { ExpiresAt: not null } deadline ? deadline.Margin.TotalSeconds : null,
+            space?.FreeBytes, pool?.VolumeCount,
+            node.Volumes.Active.Sum(active => active.HeldWrites), node.Membership.Guard.Watchdog.IsUnsafe, node.Membership.Guard.Watchdog.IsArmed,
+            space?.SizeBytes, space?.ReserveBytes, space is { } now ? node.Space?.Watch.TimeToFull(now)?.TotalSeconds : null, space is null ? null : (int?)node.Space?.Watch.Level,
+            [.. (node.Volumes.Multipaths ?? []).Select(PathReading.Of)], node.Guests.OnStorageError.Count(),
+            node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => isReached), node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => !isReached));
+    }
+}

@@ -1,0 +1,100 @@
+using System.Net;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Node.Kinds;
+
+namespace OvirtSpm.Node.Startup;
+
+/// <summary>A shared domain in a node: the host holds a host id and competes for the SPM role.</summary>
+sealed class SharedRuntime : IDomainRuntime
+{
+    readonly IControlArea area;
+    readonly NodeServices services;
+    readonly HostNode node;
+    readonly KindParts kind;
+    readonly IDisposable? guard;
+
+    SharedRuntime(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)
+    {
+        (this.area, this.services) = (area, services);
+        (node, Service, kind) = NodeComposition.CreateNode(services, area, parts);
+        guard = kind.Guard();
+        Peers = node.Messages?.Members is { } members
+            ? new(members, new Forwarder(members, Service.Status), node.People, new OtherHosts(members, services.Options.InsecureListen))
+            : null;
+    }
+
+    public INodeService Service { get; }
+
+    public PoolPeers? Peers { get; }
+
+    public IEnumerable<Func<CancellationToken, Task>> Background =>
+    [
+        kind.Background, ended => node.SleepWatch?.RunAsync(ended) ?? Task.CompletedTask,
+        ended => node.Messages?.RunAsync(ended) ?? Task.CompletedTask, ended => node.People?.RunAsync(ended) ?? Task.CompletedTask,
+    ];
+
+    /// <param name="area">Owned by the result.</param>
+    public static async Task<SharedRuntime> CreateAsync(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)
+    {
+        var (options, taken) = (services.Options, services.TakenHostIds);
+        RefuseOtherTimeouts(options, area.Timing);
+        if (options.HostId == 0)
+        {
+            var before = new ChosenHostId(options.State, area.Uuid, MachineId.Read(options.State));
+            options.HostId = before.Read() is { } own && !taken.Contains(own) ? own : await HostIdChoice.FindAsync(area, options.Name!, taken);
+            before.Keep(options.HostId, services.Log);
+        }
+        return new SharedRuntime(area, parts, services);
+    }
+
+    public void Announce(EndPoint listening)
+    {
+        var address = services.Address.Value;
+        services.Log.Say($"node '{services.Options.Name}' of domain {area.Uuid}, API at {address.Url}");
+        if (address.Explain() is { } limited)
+        {
+            services.Log.Say(limited);
+        }
+        if (services.Options.WarmUp)
+        {
+            _ = Warmup.RunAsync($"http://{listening}");
+            _ = TakeoverWarmup.RunAsync(ThisHost.BootClock, ThisHost.Choice, kind.WarmUpCommit);
+        }
+    }
+
+    /// <remarks>Live tasks stop first and are not awaited: they must not mistake a stopping node for a stopped guest.</remarks>
+    public Task RunAsync(Action ready, CancellationToken stop)
+    {
+        _ = node.LiveWork?.RunAsync(stop);
+        return node.RunAsync(ready, stop);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using (area)
+        using (guard)
+        using (Peers?.Forwarder)
+        {
+            await (Peers?.Others.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+
+    /// <summary>R19: a host that counts with other timeouts than its peers is dead to them while it writes.</summary>
+    static void RefuseOtherTimeouts(NodeOptions options, LeaseTiming pool)
+    {
+        if ((options.IoTimeoutSeconds is { } io && TimeSpan.FromSeconds(io) != pool.IoTimeout)
+            || (options.WatchdogTimeoutSeconds is { } watchdog && TimeSpan.FromSeconds(watchdog) != pool.WatchdogTimeout))
+        {
+            throw Refusal.Conflict(
+                $"this node's timeouts (I/O timeout {options.IoTimeoutSeconds} s, watchdog timeout {options.WatchdogTimeoutSeconds} s) "
+                + $"differ from the pool's. Omit them, or join another pool. The pool's timeouts:\n{pool.Explain()}");
+        }
+    }
+}

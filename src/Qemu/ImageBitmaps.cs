@@ -1,0 +1,65 @@
+using System.Text.Json;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Qemu;
+
+/// <param name="IsInUse">Its QEMU was killed, so it lacks writes.</param>
+/// <param name="IsRecording">It has recorded every write since it was created.</param>
+sealed record StoredBitmap(string Name, long GranularityBytes, bool IsInUse, bool IsRecording);
+
+/// <summary>The dirty bitmaps of qcow2 images that no guest has open.</summary>
+static class ImageBitmaps
+{
+    /// <param name="info">The output of <c>qemu-img info</c>.</param>
+    public static IEnumerable<StoredBitmap> Of(JsonElement info)
+    {
+        if (!info.TryGetProperty("format-specific", out var specific)
+            || !specific.GetProperty("data").TryGetProperty("bitmaps", out var all))
+        {
+            yield break;
+        }
+        foreach (var bitmap in all.EnumerateArray())
+        {
+            var flags = bitmap.GetProperty("flags").EnumerateArray().Select(flag => flag.GetString()).ToList();
+            yield return new StoredBitmap(
+                bitmap.GetProperty("name").GetString()!, bitmap.GetProperty("granularity").GetInt64(),
+                flags.Contains("in-use"), flags is ["auto"]);
+        }
+    }
+
+    /// <summary>G5: gives the target of a commit the checkpoints that only the upper image has. Its own have recorded the commit.</summary>
+    public static async Task CarryAsync(string directory, string upper, string lower, CancellationToken stop)
+    {
+        Task<string> RunAsync(params string[] arguments) => QemuCommand.RunAsync("copying checkpoints", directory, arguments, null, stop);
+        async Task<List<StoredBitmap>> ReadAsync(string image)
+        {
+            using var info = JsonDocument.Parse(await RunAsync("info", "--output=json", image));
+            return [.. Of(info.RootElement)];
+        }
+        async Task RemoveAsync(string name)
+        {
+            if ((await ReadAsync(lower)).Exists(there => there.Name == name))
+            {
+                await RunAsync("bitmap", "--remove", "--", lower, name);
+            }
+        }
+
+        foreach (var (name, granularity, _, _) in (await ReadAsync(upper)).Where(bitmap => bitmap.IsRecording))
+        {
+            if ((await ReadAsync(lower)).Exists(there => there.Name == name && there.IsRecording))
+            {
+                continue;
+            }
+            await RemoveAsync(name);
+            try
+            {
+                await RunAsync("bitmap", "--add", "-g", $"{granularity}", "--merge", name, "-b", upper, "-F", "qcow2", "--", lower, name);
+            }
+            catch (Refusal)
+            {
+                // No space, or an image of version 2. A lost checkpoint costs a full backup; an empty one would give a wrong increment.
+                await RemoveAsync(name);
+            }
+        }
+    }
+}

@@ -1,0 +1,53 @@
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Qemu;
+
+/// <summary>A disk that is only read, and of which it is known where it reads as zeros: QEMU's tools leave these places out.</summary>
+/// <param name="runs">All of it in order, without gaps.</param>
+sealed class KnownExport(INbdExport inner, IReadOnlyList<DiskRun> runs) : INbdExport
+{
+    public string Name => inner.Name;
+
+    public long SizeBytes => inner.SizeBytes;
+
+    public int SectorSize => inner.SectorSize;
+
+    public bool ReadOnly => true;
+
+    public ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone) => inner.ReadAsync(offsetBytes, buffer, gone);
+
+    public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone) => Refused;
+
+    public ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone) => Refused;
+
+    public ValueTask<NbdError> TrimAsync(long offsetBytes, long lengthBytes, bool fua, CancellationToken gone) => Refused;
+
+    public ValueTask<NbdError> FlushAsync(CancellationToken gone) => ValueTask.FromResult(NbdError.None);
+
+    public IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax)
+    {
+        var extents = new List<NbdExtent>();
+        var end = offsetBytes + lengthBytes;
+        for (var i = At(offsetBytes); i < runs.Count && runs[i].Start < end && extents.Count < extentsMax; i++)
+        {
+            var (from, to) = (Math.Max(offsetBytes, runs[i].Start), Math.Min(end, runs[i].Start + runs[i].Length));
+            extents.Add(new((uint)(to - from), runs[i].Zero ? NbdAllocation.Hole | NbdAllocation.Zero : NbdAllocation.Allocated));
+        }
+        return extents;
+    }
+
+    /// <summary>The run that has this byte.</summary>
+    int At(long offsetBytes)
+    {
+        var (low, high) = (0, runs.Count - 1);
+        while (low < high)
+        {
+            var middle = (low + high + 1) / 2;
+            (low, high) = runs[middle].Start <= offsetBytes ? (middle, high) : (low, middle - 1);
+        }
+        return low;
+    }
+
+    static ValueTask<NbdError> Refused => ValueTask.FromResult(NbdError.NotPermitted);
+}

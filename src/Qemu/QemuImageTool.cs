@@ -1,0 +1,161 @@
+using System.Text.Json;
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Qemu;
+
+/// <summary>QEMU's own tools do the work on contents; they reach the extents through sockets of ours, and nothing else.</summary>
+/// <param name="scratch">Where the sockets are, each piece of work in a directory of its own.</param>
+sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock) : IImageTool
+{
+    /// <summary>qemu-img check: clusters that are counted and not used, as a QEMU that was killed leaves them. They only make the end larger.</summary>
+    const int LeaksOnly = 3;
+
+    public async Task CheckAsync(IReadOnlyList<ImageLayer> layers)
+    {
+        foreach (var layer in layers)
+        {
+            using var open = space.Open(layer.Volume);
+            await ServedLayers.CheckAsync(layer, ServedLayers.Table(space, layer));
+        }
+    }
+
+    public async Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop)
+    {
+        await using var served = await ServeAsync(chain, null, _ => false);
+        await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
+        var address = await daemon.ExportAsync(stop);
+        var measured = await QemuCommand.RunAsync(
+            $"measuring volume {chain[0].Volume}", served.Directory, ["measure", "--output=json", "-f", "raw", "-O", Name(target), address], null, stop);
+        return Read(measured, "required", $"volume {chain[0].Volume}");
+    }
+
+    public async Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop)
+    {
+        await using var served = await ServeAsync([image], null, _ => false);
+        var report = await QemuCommand.RunAsync($"checking volume {image.Volume}", served.Directory, ["check", "--output=json", Alone(served, image)], null, stop, LeaksOnly);
+        return Read(report, "image-end-offset", $"volume {image.Volume}");
+    }
+
+    public async Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop)
+    {
+        using var first = space.Open(upper.Volume);
+        using var second = space.Open(lower.Volume);
+        try
+        {
+            return await Qcow2Union.EndAsync(Image(upper), Image(lower), capacityBytes);
+        }
+        catch (Qcow2Refused refused)
+        {
+            throw Refusal.Damaged($"cannot determine how much space volume {lower.Volume} needs to merge {upper.Volume}, "
+                + $"because one of the images is damaged: {refused.Message}. Nothing was written.");
+        }
+    }
+
+    /// <summary>Nobody has it open, so its bytes are all where the extents are.</summary>
+    VolumeImage Image(ImageLayer layer) => new(ServedLayers.Table(space, layer));
+
+    public async Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
+    {
+        // QEMU opens both for writing; of the leaf nothing is written: the job leaves it as it is.
+        bool Writable(ImageLayer layer) => layer == chain[0] || layer == chain[1];
+        await using var served = await ServeAsync(chain, mayWrite, Writable);
+        await using (var daemon = await StorageDaemon.OpenAsync(served, chain, Writable, clock, stop))
+        {
+            await daemon.CommitAsync(progress, stop);
+        }
+        if (chain[1].Format == VolumeFormat.Cow)
+        {
+            await ImageBitmaps.CarryAsync(served.Directory, Alone(served, chain[0]), Alone(served, chain[1]), stop);
+        }
+        await served.FlushAsync();
+    }
+
+    public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [.. chain, target], mayWrite, layer => layer == target, grow);
+        await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
+        var address = await daemon.ExportAsync(stop);
+        string[] zero = target.Format == VolumeFormat.Cow ? ["--target-is-zero"] : [];
+        await QemuCommand.RunAsync(
+            $"copying volume {chain[0].Volume}", served.Directory, ["convert", "-p", "-n", .. zero, "-f", "raw", "-O", Name(target.Format), address, served.UriOf(target)], progress, stop);
+        await served.FlushAsync();
+    }
+
+    public async Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop)
+    {
+        await using var served = await ServeAsync([image], mayWrite, _ => true);
+        using var info = JsonDocument.Parse(await QemuCommand.RunAsync($"reading volume {image.Volume}", served.Directory, ["info", "--output=json", Alone(served, image)], null, stop));
+        if (info.RootElement.GetProperty("virtual-size").GetInt64() is var has && has >= capacityBytes)
+        {
+            return has; // an earlier attempt came that far
+        }
+        foreach (var (bitmap, _, _, _) in ImageBitmaps.Of(info.RootElement).Where(bitmap => bitmap.IsInUse))
+        {
+            // In use when its host crashed: QEMU takes it for nothing any more, and yet resizes no image that has one ("Operation not supported").
+            await QemuCommand.RunAsync(
+                $"removing the bitmap '{bitmap}', which backups can no longer use, from volume {image.Volume}",
+                served.Directory, ["bitmap", "--remove", Alone(served, image), bitmap], null, stop);
+        }
+        await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory, ["resize", "-q", Alone(served, image), $"{capacityBytes}"], null, stop);
+        await served.FlushAsync();
+        return capacityBytes;
+    }
+
+    public async Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop)
+    {
+        await using var served = await ServeAsync([image], mayWrite, _ => true);
+        string[] named = parent is null ? ["-b", ""] : ["-b", parent.Volume, "-F", Name(parent.Format)];
+        // Unsafe is the word for "the content is not compared": it is known to be the same.
+        await QemuCommand.RunAsync($"setting the parent of volume {image.Volume}",
+            served.Directory, ["rebase", "-q", "-u", "-f", "qcow2", .. named, served.UriOf(image)], null, stop);
+        await served.FlushAsync();
+    }
+
+    Task<ServedLayers> ServeAsync(IReadOnlyList<ImageLayer> layers, Func<bool>? mayWrite, Func<ImageLayer, bool> writable) =>
+        ServedLayers.ServeAsync(space, server, scratch, clock, layers, mayWrite, writable);
+
+    /// <summary>A cow image without what is below it.</summary>
+    static string Alone(ServedLayers served, ImageLayer image) =>
+        "json:" + JsonSerializer.Serialize(new Dictionary<string, object?>
+        {
+            ["driver"] = "qcow2",
+            ["backing"] = null,
+            ["file"] = new Dictionary<string, object?>
+            {
+                ["driver"] = "nbd",
+                ["server"] = new Dictionary<string, string> { ["type"] = "unix", ["path"] = served.SocketOf(image) },
+                ["export"] = image.Volume,
+            },
+        });
+
+    public static string Name(VolumeFormat format) => format == VolumeFormat.Cow ? "qcow2" : "raw";
+
+    public static string Name(DiskFormat format) => format switch
+    {
+        DiskFormat.Raw => "raw",
+        DiskFormat.Qcow2 => "qcow2",
+        DiskFormat.Vpc => "vpc",
+        DiskFormat.Vmdk => "vmdk",
+        _ => throw new InvalidOperationException("a closed set of formats"),
+    };
+
+    /// <param name="image">For people: what was looked at.</param>
+    public static long Read(string report, string key, string image)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(report);
+            return json.RootElement.GetProperty(key).GetInt64();
+        }
+        catch (Exception failed) when (failed is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        {
+            throw Refusal.Unavailable($"qemu-img did not report '{key}' for {image}: {failed.Message}");
+        }
+    }
+}

@@ -1,0 +1,129 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath;
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Qemu;
+
+/// <summary>The extents of some volumes on sockets of their own, for QEMU's tools and for as long as one piece of work lasts.</summary>
+sealed class ServedLayers : IAsyncDisposable
+{
+    /// <summary>How long a write waits for its extents: a commit takes milliseconds, one behind many others seconds.</summary>
+    static readonly TimeSpan GrowLimit = TimeSpan.FromSeconds(30);
+
+    readonly List<(VolumeExport Export, IServedVolume Served)> open = [];
+
+    readonly List<IDisposable?> kept = [];
+
+    readonly List<ImageLayer> layers;
+
+    readonly ScratchDirectory directory;
+
+    ServedLayers(ScratchDirectory directory, IEnumerable<ImageLayer> layers) => (this.directory, this.layers) = (directory, [.. layers]);
+
+    /// <summary>For this work alone.</summary>
+    public string Directory => directory.Path;
+
+    /// <param name="mayWrite">R13: asked before every write; null serves everything read-only.</param>
+    /// <param name="writable">Which of the layers may be written.</param>
+    /// <param name="isNew">The extents hold no image yet: their old bytes are overwritten, not read.</param>
+    public static async Task<ServedLayers> ServeAsync(
+        IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock,
+        IReadOnlyList<ImageLayer> layers, Func<bool>? mayWrite, Func<ImageLayer, bool> writable, GrowLayer? grow = null, bool isNew = false)
+    {
+        var all = new ServedLayers(ScratchDirectory.Create(scratch, QemuImager.SocketPrefix), layers);
+        try
+        {
+            ToolUser.AdmitTo(all.Directory);
+            foreach (var layer in layers)
+            {
+                all.kept.Add(space.Open(layer.Volume));
+                var table = Table(space, layer);
+                if (!isNew)
+                {
+                    await CheckAsync(layer, table);
+                }
+                var grows = grow is not null && writable(layer);
+                var options = new VolumeExportOptions(layer.Volume, grows ? layer.SizeBytes : Math.Min(layer.SizeBytes, table.AllocatedBytes))
+                {
+                    HoldLimit = grows ? GrowLimit : TimeSpan.Zero,
+                    // No guest reads beside the tool's writes, and one that fails ends the whole work.
+                    CrowdLimit = GrowLimit,
+                    ReadOnly = mayWrite is null || !writable(layer),
+                };
+                VolumeExport? export = null;
+                export = new VolumeExport(options, table, space.SectorSize, new GrowthCallback(
+                    (bytes, _) => grows ? GrowAsync(export!, grow!, bytes, segment => space.Segment(layer.Volume, segment)) : Task.FromResult(GrowthAnswer.PoolFull)), clock);
+                all.open.Add((export, server.Serve(all.directory.At(all.SocketOf(layer)), !options.ReadOnly ? new GuardedExport(export, mayWrite!) : layer.Runs is { } runs ? new KnownExport(export, runs) : export)));
+                ToolUser.AdmitToSocket(all.directory.At(all.SocketOf(layer)));
+            }
+            return all;
+        }
+        catch
+        {
+            await all.DisposeAsync();
+            throw;
+        }
+    }
+
+    public static SegmentTable Table(IExtentSpace space, ImageLayer layer) =>
+        new(layer.Segments.Select(segment => space.Segment(layer.Volume, segment)), 0, 0);
+
+    /// <summary>Before a tool opens it: what a guest wrote must not decide which files of this host are read and written.</summary>
+    public static async Task CheckAsync(ImageLayer layer, SegmentTable table)
+    {
+        if (layer.Format == VolumeFormat.Cow && await VolumeHeader.FaultAsync(new VolumeImage(table), layer.HasParent) is { } fault)
+        {
+            throw Refusal.Conflict($"the image of volume {layer.Volume} was not opened: {fault}.");
+        }
+    }
+
+    static async Task<GrowthAnswer> GrowAsync(VolumeExport export, GrowLayer grow, long bytes, Func<SegmentReply, VolumeSegment> locate)
+    {
+        try
+        {
+            // R12: the table only ever gets longer; the export refuses any other.
+            return export.Grow(new SegmentTable((await grow(bytes)).Select(locate), 0, 0)) is GrowOutcome.Grown ? GrowthAnswer.Granted : GrowthAnswer.PoolFull;
+        }
+        catch (Refusal)
+        {
+            // The write fails with "no space"; whoever sent it may send it again when there is some.
+            return GrowthAnswer.PoolFull;
+        }
+    }
+
+    /// <summary>Its name in <see cref="Directory"/>, where the tools work.</summary>
+    public string SocketOf(ImageLayer layer) => $"{layers.IndexOf(layer)}";
+
+    public string UriOf(ImageLayer layer) => $"nbd+unix:///{layer.Volume}?socket={SocketOf(layer)}";
+
+    /// <summary>qemu-img flushes when it ends, and does not tell whether that failed. The commit that follows may flush nothing (R2).</summary>
+    public async Task FlushAsync()
+    {
+        foreach (var (export, _) in open.Where(layer => !layer.Export.ReadOnly))
+        {
+            if (await export.FlushAsync(CancellationToken.None) != NbdError.None)
+            {
+                throw new IOException(
+                    $"writes to volume {export.Name} could not be flushed. Check the paths to the storage and the kernel log.");
+            }
+        }
+    }
+
+    /// <summary>R8, R13: however the tool ended, its writes may still be in the kernel. Until they returned the extents stay ours.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var (_, served) in open)
+        {
+            await served.DisposeAsync();
+        }
+        foreach (var (export, _) in open)
+        {
+            await export.DeactivateAsync(Timeout.InfiniteTimeSpan);
+        }
+        kept.ForEach(one => one?.Dispose());
+        directory.Dispose();
+    }
+}

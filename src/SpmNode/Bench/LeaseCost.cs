@@ -1,4 +1,0 @@
-namespace OvirtSpm.SpmNode.Bench;
-
-/// <summary>The three operations of a lease's life. Acquire and release are of a resource nobody else wants.</summary>
-public sealed record LeaseCost(IoCost Renewal, IoCost Acquire, IoCost Release);

@@ -1,4 +1,0 @@
-namespace OvirtSpm.SpmNode.Bench;
-
-/// <summary>One request that was given to the storage.</summary>
-readonly record struct LeaseIoRecord(bool IsWrite, long OffsetBytes, long LengthBytes);

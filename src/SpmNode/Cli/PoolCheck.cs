@@ -1,0 +1,61 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>What this host's node says of itself and of the others.</summary>
+static class PoolCheck
+{
+    /// <summary>Times in the history, and the end of tokens, are those of the host that looks at its clock.</summary>
+    static readonly TimeSpan ClockLimit = TimeSpan.FromSeconds(5);
+
+    public static async Task<IReadOnlyList<Finding>> RunAsync(NodeClient node)
+    {
+        StatusReply status;
+        IReadOnlyList<HostReply> hosts;
+        try
+        {
+            (status, hosts) = (await node.StatusAsync(), await node.HostsAsync());
+        }
+        catch (Refusal silent)
+        {
+            return [Finding.Wrong("node", silent.Message)];
+        }
+        if (LocalDomain.Is(status.Kind))
+        {
+            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. status.Warnings.Select(warning => Finding.Wrong("node", warning))];
+        }
+        var (own, others) = (hosts.First(host => host.HostId == status.HostId), hosts.Where(host => host.HostId != status.HostId && host.State == "live").ToList());
+        return
+        [
+            status.LeaseMarginSeconds > 0 ? Finding.Fine("node", $"'{status.Name}' holds host id {status.HostId}")
+                : Finding.Wrong("node", "does not hold its host id. See its log for the cause (journalctl -u spm-node)"),
+            status.LeaderName is { } spm ? Finding.Fine("SPM", spm)
+                : Finding.Wrong("SPM", $"none at the moment; another host takes over within {status.FailoverBoundSeconds:0} s"),
+            .. status.Warnings.Select(warning => Finding.Wrong("node", warning)),
+            .. others.Where(host => host.Kind == "node" && host.Build is not null && host.Build != own.Build)
+                .Select(host => Finding.Wrong("version",
+                    $"'{host.Name}' runs version {host.Build}, this host {own.Build}. Update the hosts one at a time")),
+            .. (await Task.WhenAll(others.Where(host => host is { Kind: "node", Tls: not (null or "no") }).Select(host => ClockAsync(node, host)))).OfType<Finding>(),
+            Finding.Fine("hosts", others.Count switch { 0 => "no other host is running", 1 => "one other host is running", var more =>
+                $"{more} other hosts are running" }),
+        ];
+    }
+
+    /// <returns>Null when it cannot be seen, or agrees.</returns>
+    static async Task<Finding?> ClockAsync(NodeClient node, HostReply host)
+    {
+        try
+        {
+            var ahead = await node.ClockOfAsync(host.Name) - DateTimeOffset.UtcNow;
+            return ahead?.Duration() > ClockLimit
+                ? Finding.Wrong("clock", $"the clock of '{host.Name}' is {ahead.Value.Duration().TotalSeconds:0} s "
+                    + $"{(ahead > TimeSpan.Zero ? "ahead of" : "behind")} this host's. This affects the event log and tokens, but not "
+                    + "leases. Synchronise both clocks (chrony)") : null;
+        }
+        catch (Refusal)
+        {
+            return null;
+        }
+    }
+}

@@ -1,4 +1,0 @@
-namespace OvirtSpm.SpmNode.Cluster;
-
-/// <summary>Work that a person stopped, and what became of it.</summary>
-sealed class WorkCancelledException(string message) : OperationCanceledException(message);

@@ -1,8 +1,0 @@
-namespace OvirtSpm.SpmNode.Roles;
-
-/// <summary>What the network between the hosts looks like from this one. Advice: the lease decides.</summary>
-interface INetworkSight
-{
-    /// <summary>Null: nothing is known, as without messages.</summary>
-    NetworkSight? Now { get; }
-}

@@ -1,0 +1,30 @@
+namespace OvirtSpm.SpmNode.Settings;
+
+/// <summary>Which of the known words a mistyped one was to be.</summary>
+static class NearWord
+{
+    /// <summary>So many letters off, a word is a known one with a mistake.</summary>
+    const int MostMistakes = 2;
+
+    /// <returns>Null when none is near, or the word is as long as its mistakes.</returns>
+    public static string? Find(string typed, IEnumerable<string> known) =>
+        known.MinBy(word => Distance(typed, word)) is { } near && Distance(typed, near) is var mistakes && mistakes <= MostMistakes && mistakes < typed.Length ? near : null;
+
+    /// <summary>How many letters have to be changed, added, left out or swapped with their neighbour.</summary>
+    static int Distance(string from, string to)
+    {
+        var rows = new int[from.Length + 1, to.Length + 1];
+        for (var i = 0; i <= from.Length; i++)
+        {
+            for (var j = 0; j <= to.Length; j++)
+            {
+                rows[i, j] = i == 0 || j == 0 ? i + j : Math.Min(Math.Min(rows[i - 1, j], rows[i, j - 1]) + 1, rows[i - 1, j - 1] + (from[i - 1] == to[j - 1] ? 0 : 1));
+                if (i > 1 && j > 1 && from[i - 1] == to[j - 2] && from[i - 2] == to[j - 1])
+                {
+                    rows[i, j] = Math.Min(rows[i, j], rows[i - 2, j - 2] + 1);
+                }
+            }
+        }
+        return rows[from.Length, to.Length];
+    }
+}

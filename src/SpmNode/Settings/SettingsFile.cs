@@ -1,0 +1,74 @@
+using System.Reflection;
+using Microsoft.Extensions.Configuration;
+using OvirtSpm.Contracts;
+using OvirtSpm.Node.Startup;
+
+namespace OvirtSpm.SpmNode.Settings;
+
+/// <summary>A node's configuration file. Its keys are those of <see cref="NodeOptions"/>, or the names of the options.</summary>
+static class SettingsFile
+{
+    /// <summary>Another name of <see cref="NodeOptions.Lun"/>.</summary>
+    public const string Domain = "domain";
+
+    static readonly Dictionary<string, string> known = typeof(NodeOptions).GetProperties(BindingFlags.Public | BindingFlags.Instance).Select(key => key.Name)
+        .Select(name => (Plain(name), name))
+        .Concat([(Domain, nameof(NodeOptions.Lun)), ("advertise", nameof(NodeOptions.AdvertiseUrl)), ("device", nameof(NodeOptions.Devices)), ("holdlimit", nameof(NodeOptions.HoldLimitSeconds))])
+        .ToDictionary(pair => pair.Item1, pair => pair.Item2);
+
+    /// <param name="warn">Told of keys that are left out.</param>
+    /// <exception cref="Refusal">It cannot be read, or a key is most likely mistyped.</exception>
+    public static IEnumerable<KeyValuePair<string, string?>> Read(string path, bool optional, Action<string> warn)
+    {
+        IConfigurationRoot file;
+        try
+        {
+            file = new ConfigurationBuilder().AddJsonFile(path, optional).Build();
+        }
+        catch (InvalidDataException bad)
+        {
+            throw Refusal.Invalid($"{path}: the configuration cannot be read: {bad.GetBaseException().Message}");
+        }
+        if (file[Domain] is { } domain && file[nameof(NodeOptions.Lun)] is { } lun && domain != lun)
+        {
+            throw Refusal.Invalid(
+                $"{path}: 'domain' is '{domain}' and 'lun' is '{lun}', but they are two names for one setting. Keep only one of them.");
+        }
+        foreach (var section in file.GetChildren())
+        {
+            if (NameOf(section.Key, path) is not { } name)
+            {
+                warn($"{path}: '{section.Key}' is not a node setting and is ignored");
+                continue;
+            }
+            if (section.Value is { } value)
+            {
+                yield return new(name, value);
+            }
+            foreach (var entry in section.AsEnumerable(makePathsRelative: true).Where(entry => entry.Value is not null))
+            {
+                yield return new($"{name}:{entry.Key}", entry.Value);
+            }
+        }
+    }
+
+    /// <returns>The name in <see cref="NodeOptions"/> of what such an option sets; null for one that sets nothing there.</returns>
+    public static string? KeyOf(string option) => known.GetValueOrDefault(Plain(option));
+
+    static string? NameOf(string key, string path)
+    {
+        var plain = Plain(key);
+        if (known.TryGetValue(plain, out var name))
+        {
+            return name;
+        }
+        // A node with a "watchdgo" would start without a watchdog.
+        return NearWord.Find(plain, known.Keys) is { } near
+            ? throw Refusal.Invalid($"{path}: unknown setting '{key}'. Did you mean "
+                + $"'{System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(near == Domain ? near : known[near])}'?")
+            : null;
+    }
+
+    /// <summary><c>host-id</c>, <c>hostId</c> and <c>HOST_ID</c> are one key.</summary>
+    static string Plain(string key) => key.Replace("-", "", StringComparison.Ordinal).Replace("_", "", StringComparison.Ordinal).ToLowerInvariant();
+}

@@ -1,0 +1,46 @@
+using System.CommandLine;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Storage.Block;
+using OvirtSpm.Storage.Btrfs;
+using OvirtSpm.Storage.Files;
+using OvirtSpm.Storage.LvmThin;
+using OvirtSpm.Terminal;
+
+namespace OvirtSpm.SpmNode;
+
+/// <summary>The kinds of storage. Outside a kind's own project, only this list names it.</summary>
+static class StorageKinds
+{
+    /// <summary>The first is the default. An address is offered to the last one first: the earlier kinds accept more.</summary>
+    public static readonly IReadOnlyList<IStorageKind> All = [new BlockKind(), new DirectoryKind(), new BtrfsKind(), new LvmThinKind()];
+
+    /// <exception cref="Refusal">A directory without a domain, or with several.</exception>
+    public static DomainPlace Find(DomainAddress address) => All.Reverse().Select(kind => kind.Find(address)).First(place => place is not null)!;
+
+    public static DomainPlace Find(string given, int? sectorSize = null) => Find(new DomainAddress(given, sectorSize));
+
+    /// <summary>For commands that need leases or an SPM.</summary>
+    public static SharedPlace Shared(string given, int? sectorSize) => Find(given, sectorSize) as SharedPlace
+        ?? throw Refusal.Unsupported($"{given} is on local storage, and this command needs a shared domain.");
+
+    /// <summary>For what only a local domain can do without a node.</summary>
+    /// <param name="why">Continues "a shared domain, which", and says what to do instead.</param>
+    public static DomainPlace Local(string given, string why) =>
+        Find(given) is not SharedPlace and var local ? local : throw Refusal.Unsupported($"{given} is a shared domain, which {why}.");
+
+    /// <summary>A command that one of the kinds provides.</summary>
+    public static Command Command(string name) => All.Select(kind => kind.CreateCommand(name)).First(command => command is not null)!;
+
+    /// <param name="target">As <see cref="CommonOptions.Target"/> found it.</param>
+    /// <param name="wait">Of a request that changes the pool; null for one that only reads.</param>
+    /// <param name="devices">Where else than at their paths the domain's other LUNs are.</param>
+    public static IStoragePool OpenPool(
+        ParseResult parsed, (string? Lun, string? Url) target, Option<int?> sectorSize, Option<bool>? wait = null,
+        IReadOnlyList<string>? devices = null)
+    {
+        var place = target.Lun is { } given ? Find(new DomainAddress(given, parsed.GetValue(sectorSize), devices)) : null;
+        return place is null ? TokenClient.OfUser(target.Url!) : wait is null ? place.OpenReader() : place.OpenOffline(parsed.GetValue(wait));
+    }
+}

@@ -1,5 +1,0 @@
-namespace OvirtSpm.SpmNode.Web;
-
-/// <param name="Look">Null when it did not answer.</param>
-/// <param name="Silence">Why.</param>
-sealed record HostAnswer(HostLook? Look, string? Silence);

@@ -1,0 +1,106 @@
+using System.CommandLine;
+using OvirtSpm.Contracts;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Setup;
+using OvirtSpm.Storage.Block.Setup;
+using OvirtSpm.Terminal;
+
+namespace OvirtSpm.Storage.Block.Commands;
+
+/// <summary><c>spm init</c> and <c>spm join</c>: from a machine to a host of a pool.</summary>
+static class InitVerbs
+{
+    static readonly Option<string?> name = new("--name") { Description = "this host's name in the pool; the host name by default" };
+    static readonly Option<string?> address = new("--address")
+    {
+        Description = "address at which other hosts reach this one: ADDRESS or ADDRESS:PORT",
+    };
+    static readonly Option<string?> watchdog = new("--watchdog")
+    {
+        Description = "none, wdmd, or a device such as /dev/watchdog; detected by default",
+    };
+    static readonly Option<string> config = new("--config")
+    {
+        Description = "configuration file to write",
+        DefaultValueFactory = _ => HostSettings.DefaultFile,
+    };
+    static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
+    static readonly Option<bool> yes = new("--yes") { Description = "do not prompt for confirmation" };
+    static readonly Option<bool> json = CommonOptions.Json();
+
+    public static Command Init()
+    {
+        var lun = new Option<string?>("--lun", "--domain")
+        {
+            Description = "an empty LUN that every host will share; optional if there is only one",
+        };
+        var ioTimeout = new Option<int>("--io-timeout") { Description = "I/O timeout in seconds", DefaultValueFactory = _ => 10 };
+        var watchdogTimeout = new Option<int>("--watchdog-timeout")
+        {
+            Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe)",
+            DefaultValueFactory = _ => 60,
+        };
+        var command = new Command("init", "Create a pool with this machine as its first host. Shows the plan and prompts for confirmation.")
+        {
+            lun, name, address, watchdog, ioTimeout, watchdogTimeout, config, sectorSize, yes, json,
+        };
+        command.SetAction(parsed => Failures.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.FirstAsync(
+            Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout), WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) }))));
+        return command;
+    }
+
+    public static Command Join()
+    {
+        var lun = new Option<string>("--lun", "--domain") { Description = "the pool's LUN", Required = true };
+        var command = new Command("join", "Add this machine to a pool as a host. Shows the plan and prompts for confirmation.")
+            { lun, name, address, watchdog, config, sectorSize, yes, json };
+        command.SetAction(parsed => Failures.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun))))));
+        return command;
+    }
+
+    static SetupChoice Choice(ParseResult parsed, string? lun) => new(
+        OnlyLun(lun), parsed.GetValue(sectorSize), parsed.GetValue(name), parsed.GetValue(address), parsed.GetValue(watchdog), Path.GetFullPath(parsed.GetValue(config)!));
+
+    /// <summary>What there is to set up on a host is about LUNs.</summary>
+    static string? OnlyLun(string? given)
+    {
+        if (given is not null)
+        {
+            DomainAddress.RefuseDirectory(given, "needs no host setup other than the node's settings. Set \"domain\" and \"listen\" in "
+                + $"{HostSettings.DefaultFile} on each host and start the service; "
+                + "run 'spm domain create --kind file' once to create the domain");
+        }
+        return given;
+    }
+
+    static async Task<int> RunAsync(ParseResult parsed, SetupPlan plan)
+    {
+        var (asJson, next) = (parsed.GetValue(json), $"spm join --lun {plan.Settings.Lun}");
+        if (!asJson)
+        {
+            Output.WriteTable(["", ""], plan.Rows);
+        }
+        var isWanted = parsed.GetValue(yes) || !asJson && Output.Confirm();
+        if (isWanted)
+        {
+            await plan.DoAsync(what => Console.Error.WriteLine($"spm: {PlainText.Indented(what)}"));
+        }
+        if (asJson)
+        {
+            Output.WriteJson(new SetupReply(isWanted, plan.Settings, plan.Choice.Config, plan.HasUnit, next));
+        }
+        else
+        {
+            Console.Out.WriteLine(
+                !isWanted ? "Nothing was done. Use --yes to proceed."
+                : $"{(plan.HasUnit ? "This host is in the pool." : $"Start the node: {plan.Start}")}\nOn every other host: {next}");
+        }
+        return 0;
+    }
+}
+
+/// <param name="Done">False: this is only what would be done.</param>
+/// <param name="Config">Where the settings are.</param>
+/// <param name="Service">The node runs as a service.</param>
+/// <param name="Next">For every other host.</param>
+sealed record SetupReply(bool Done, HostSettings Settings, string Config, bool Service, string Next);

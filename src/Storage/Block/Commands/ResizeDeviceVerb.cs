@@ -1,0 +1,49 @@
+using System.CommandLine;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Offline;
+using OvirtSpm.Terminal;
+
+namespace OvirtSpm.Storage.Block.Commands;
+
+/// <summary><c>spm domain resize-device</c>: LUNs that were made larger.</summary>
+static class ResizeDeviceVerb
+{
+    public static Command Create()
+    {
+        var lun = new Option<string>("--lun", "--domain")
+        {
+            Description = "the domain's first LUN: a block device, a file used as one, or wwid:NAME",
+            Required = true,
+        };
+        var devices = CommonOptions.Devices(
+            "location of the domain's other LUNs, if they are no longer at the path under which they were added");
+        var (sectorSize, json) = (CommonOptions.SectorSize(), CommonOptions.Json());
+        var command = new Command("resize-device", "Use the new space on LUNs that have grown. Stop every node first.")
+            { lun, devices, sectorSize, json };
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        {
+            DomainAddress.RefuseDirectory(parsed.GetValue(lun)!,
+                "has no devices of its own: grow the file system, and the domain can use the space immediately");
+            var reply = await OfflineResize.RunAsync(
+                () => LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
+                CommandPorts.Offline(), stop);
+            if (parsed.GetValue(json))
+            {
+                Output.WriteJson(reply);
+                return 0;
+            }
+            foreach (var device in reply)
+            {
+                Console.WriteLine(device.Bytes == device.BeforeBytes
+                    ? $"{device.Path} is {SizeText.Format(device.Bytes)}; the LUN has not grown"
+                    : $"{device.Path} is {SizeText.Format(device.Bytes)}, "
+                        + $"{SizeText.Format(device.Bytes - device.BeforeBytes)} more than before");
+            }
+            return 0;
+        }));
+        return command;
+    }
+}

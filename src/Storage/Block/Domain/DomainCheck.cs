@@ -1,0 +1,102 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.LvmMetadata.Store;
+
+namespace OvirtSpm.Storage.Block.Domain;
+
+/// <summary>Reads everything on a LUN and says what cannot be believed, with the place. Changes nothing, guesses nothing.</summary>
+static class DomainCheck
+{
+    public static async Task<CheckReport> RunAsync(ILun lun)
+    {
+        var findings = new List<Finding>();
+        var read = await lun.ReadGroupAsync();
+        foreach (var copy in read.Copies)
+        {
+            findings.Add(new(copy.State is CopyState.Current or CopyState.Ignored, "metadata", copy.Describe()));
+        }
+        if (read.Problem is { } problem)
+        {
+            findings.Add(new(false, "metadata", problem));
+        }
+        try
+        {
+            var domain = await StorageDomain.OpenAnyAsync(lun);
+            var pool = domain as PoolDomain;
+            findings.Add(new(true, "domain",
+                $"{domain.Uuid}, version {domain.Description.Version}, " +
+                $"{domain.Group.Version}{(pool is null ? "; created by oVirt, not adopted" : "")}"));
+            if (domain.Group.SystemId is { Length: > 0 } system)
+            {
+                findings.Add(new(true, "guard", DomainGuard.Describe(domain, domain.Group).On ? "stock lvm2 refuses to change this domain" : $"stock lvm2 lets only the system '{system}' change this domain; 'spm domain guard' did not set that"));
+            }
+            findings.AddRange(domain.Devices.Missing().Select(device => new Finding(false, "device",
+                $"{device} is not visible on this host")));
+            if (pool is not null && pool.SuperblockError != OvirtSpm.Formats.RecordError.None)
+            {
+                findings.Add(new(false, "spm",
+                    $"superblock, byte 0: {Explanation.Of(pool.SuperblockError)}; " +
+                    $"the backup at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
+            }
+            if (SpaceTags.Parse(domain.Group.Tags).Wrong is { Count: > 0 } wrong)
+            {
+                findings.Add(new(false, "domain",
+                    $"tags {string.Join(", ", wrong)} are not valid: the most conservative setting is used; " +
+                    "'spm domain set' rewrites them"));
+            }
+            await CheckOthersAsync(domain, findings);
+            await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
+            await GroundCheck.SpmLeaseAsync(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, findings);
+            if (pool is not null)
+            {
+                await GroundCheck.RecordsAsync(pool, findings);
+                await CheckMapsAsync(pool, findings);
+            }
+            var view = await DomainView.ReadAsync(domain, domain.Group);
+            foreach (var volume in view.Volumes)
+            {
+                var problems = volume.Problems.Select(problem => problem.Text).Concat(await view.HeaderFaultAsync(volume) is { } fault ? [fault] : []).ToList();
+                findings.Add(problems.Count == 0
+                    ? new(true, "volume", $"{volume.Name} in slot {volume.Tags.Slot}")
+                    : new(false, "volume", $"{volume.Name}: {string.Join("; ", problems)}"));
+            }
+        }
+        catch (Refusal refusal)
+        {
+            findings.Add(new(false, "domain", refusal.Message));
+        }
+        return new CheckReport(findings.All(f => f.Ok), findings);
+    }
+
+    /// <summary>A used area there would keep an older text than the first device, and stock lvm2 would complain of it.</summary>
+    static async Task CheckOthersAsync(StorageDomain domain, List<Finding> findings)
+    {
+        foreach (var pv in domain.Group.PhysicalVolumes.Skip(1))
+        {
+            if (domain.Lun.Others.Metadata(pv.Uuid) is not { } area)
+            {
+                continue;
+            }
+            var used = (await MetadataReader.ReadAsync([area])).Copies.Where(copy => copy.State is not CopyState.Ignored).ToList();
+            findings.Add(used.Count == 0
+                ? new(true, "device", $"{area.Name}: {pv.SectionName} ({pv.Uuid}), its metadata areas ignored")
+                : new(false, "device", $"{area.Name}: {used[0].Describe()}, but only the areas of the first device are kept up to date: pvchange --metadataignore y {area.Name}"));
+        }
+    }
+
+    static async Task CheckMapsAsync(PoolDomain domain, List<Finding> findings)
+    {
+        foreach (var host in (await ActivationMaps.ReadAllAsync(domain)).Unreadable)
+        {
+            foreach (var (part, at) in host.Parts.Select((part, at) => (part, at)).Where(p => p.part.Sector is null))
+            {
+                findings.Add(new(false, "spm",
+                    $"activation map of host id {host.Host}, byte {domain.Layout.MapOffsetBytes(host.Host, at)}: " +
+                    $"{Explanation.Of(part.Error)}; every volume counts as in use, and none can be deleted"));
+            }
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using OvirtSpm.Leases;
+
+namespace OvirtSpm.Storage.Block.Domain.Paths;
+
+/// <summary>Does the time that I/O waits without a path fit the lease? It should be the lease's: eight io timeouts.</summary>
+/// <remarks><code>
+/// paths gone   renewals wait                     8 T: the lease is over, the watchdog resets an SPM
+///              waits shorter: I/O fails, guests pause and the role is lost, though the lease would have outlasted the outage
+///              waits longer: I/O of this host is still queued when others may have taken its place, and lands when a path is back
+/// </code></remarks>
+static class QueueAdvice
+{
+    /// <returns>Null when all is well, or nothing is known.</returns>
+    public static string? For(string map, QueueLimit limit, LeaseTiming timing) => limit switch
+    {
+        QueueLimit.Forever =>
+            $"{map} queues I/O indefinitely when it has no path: requests outlast the lease ({timing.Expiry.TotalSeconds:0} s) and reach " +
+            $"the storage when a path returns, and the processes that issued them cannot be killed. {Cure(timing)}",
+        QueueLimit.For { Time: var time } when time > timing.Expiry =>
+            $"{map} queues I/O for {time.TotalSeconds:0} s when it has no path, longer than the lease lasts " +
+            $"({timing.Expiry.TotalSeconds:0} s): a queued write may then reach the storage after another host has become SPM. " +
+            $"{Cure(timing)}",
+        QueueLimit.For { Time: var time } when time < timing.Expiry / 2 =>
+            $"{map} queues I/O for only {time.TotalSeconds:0} s when it has no path: even an outage shorter than the lease " +
+            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Cure(timing)}",
+        QueueLimit.None =>
+            $"{map} fails I/O immediately when it has no path: even an outage shorter than the lease ({timing.Expiry.TotalSeconds:0} s) " +
+            $"pauses guests and costs this host the SPM role. {Cure(timing)}",
+        _ => null,
+    };
+
+    static string Cure(LeaseTiming timing) =>
+        $"Set no_path_retry × polling_interval to {timing.Expiry.TotalSeconds:0} s in /etc/multipath.conf (with polling_interval 5: overrides {{ no_path_retry {Math.Max(1, (int)(timing.Expiry.TotalSeconds / 5))} }}, since multipathd's own settings for the array override its defaults), then 'multipathd reconfigure'.";
+}

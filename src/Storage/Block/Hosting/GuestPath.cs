@@ -1,0 +1,57 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Maps;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Linux.Rings;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Activation.Mapped;
+using OvirtSpm.Storage.Block.Kernel;
+
+namespace OvirtSpm.Storage.Block.Hosting;
+
+/// <summary>Chooses the way of guests' reads and writes to a LUN: maps of the kernel, or NBD by rings or by threads.</summary>
+sealed class GuestPath
+{
+    readonly string? noMaps, noRings;
+    readonly ILogger log;
+
+    /// <exception cref="Refusal"><c>dm</c> is asked for and cannot be had.</exception>
+    public GuestPath(NodeOptions options, Guid domain, bool isBlockDevice, ILogger log)
+    {
+        this.log = log;
+        var isAuto = options.Activation == "auto";
+        noRings = !options.Ring ? "the setting 'ring' is false"
+            : isBlockDevice && !Lun.HasHostsDeviceNodes ? "/dev is not the host's own"
+            : Ring.WhyNot();
+        noMaps = !isAuto ? null
+            : !isBlockDevice ? "the LUN is a file"
+            : options.GuestGroup is not null ? "--guest-group gives QEMU access to sockets, not to block devices"
+            : HoldGuard.MissingTool() is { } tool ? $"{tool} is not installed"
+            : null;
+        if (options.Activation != "nbd" && noMaps is null)
+        {
+            try
+            {
+                Maps = new VolumeMaps(DeviceMapper.OpenFor(domain), mapsNew: true, ThisHost.BootClock) { HoldsNew = isAuto || options.Tail, IsOptional = isAuto };
+            }
+            catch (Exception refused) when (isAuto && refused is Refusal or UnauthorizedAccessException)
+            {
+                noMaps = refused is Refusal { Code: RefusalCode.Conflict } ? "another node on this machine maps the domain's volumes"
+                    : $"{DeviceMapper.Control} cannot be used";
+            }
+        }
+        Maps ??= DeviceMapper.TryOpen() is { } mapper ? new VolumeMaps(mapper, mapsNew: false, ThisHost.BootClock) : null;
+    }
+
+    /// <summary>Looked at also where nothing is mapped: a former life of this node may have mapped what its guests still have open.</summary>
+    public VolumeMaps? Maps { get; }
+
+    public DataPathReply Describe() => new(Maps is { MapsNew: true } ? "dm" : "nbd", noRings is null ? "io_uring" : "threads", noMaps, noRings);
+
+    public UnixVolumeServer Server(SocketGroup? guests) => new()
+    {
+        Log = log,
+        KeepsClients = true, Guests = guests, UsesRings = noRings is null, NoRing = why => log.Warn($"one guest's disk is served by threads, which is slower: {why}"),
+    };
+}

@@ -1,0 +1,149 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.DataPath;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Guests;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Leases;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Domain.Paths;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Spm.Terms;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Storage.Block.Hosting;
+
+/// <summary>A pool on a volume group as one host uses it: served over NBD or mapped, marked in the activation map, grown by the SPM.</summary>
+sealed class VolumeGroupHost(
+    PoolDomain domain, Membership membership, ActivationMaps maps, VolumeActivator activator, GuestService guests, VolumeGrowth growth, IVolumeImager imager,
+    TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
+{
+    readonly VolumeGroupTakeover takeover = new(domain, clock, membership.Identity.Name, counters);
+
+    /// <summary>What people and programs activate: a volume with everything below it.</summary>
+    public ChainActivator Chains { get; } = new(domain, activator, clock) { GuestsWith = guests.NamesWith };
+
+    /// <summary>Null where nobody looks after the paths to the storage.</summary>
+    public PathWatch? Paths { get; init; }
+
+    public IReadOnlyList<MultipathReply>? Multipaths => Paths?.Current.Select(device => device.Describe()).ToList();
+    public GuestService Guests => guests;
+
+    public PoolCounters Counters => counters;
+
+    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains);
+
+    public RequestHandlers Reading => field ??= LunReader.HandlersOf(() => LunReader.ViewAsync(domain), () => Task.FromResult(domain), () => domain.Lun)
+        .On((GetVolumeRequest asked) => GetVolumeAsync(asked.Volume));
+
+    public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(Describe)];
+
+    public IEnumerable<WarningReply> Warnings =>
+    [
+        .. domain.Devices.Missing().Select(device => new WarningReply(
+            WarningReply.Bad, $"{device} of the domain is not visible to this host: volumes stored on it cannot be used here, "
+                + "and no space is allocated on it")),
+        .. Paths?.Warnings ?? [],
+    ];
+
+    public Task<TermStart> BeginAsync(PoolFence fence) => takeover.BeginAsync(fence);
+
+    public Task<string?> RehearseAsync() => takeover.RehearseAsync();
+
+    public void Begun() => takeover.Begun();
+
+    public ILeadingPool PoolOf(ITerm term) => new BlockStoragePool((SpmTerm)term, maps, membership, imager, choice, clock, counters, log);
+
+    public async Task RestoreAsync()
+    {
+        await activator.RestoreAsync();
+        await Chains.RestoredAsync();
+    }
+
+    public Task<bool> DropUnmarkedAsync() => activator.DropUnmarkedAsync();
+
+    public async Task<IReadOnlyList<string>> AdoptAsync(ulong generation) => await maps.AdoptAsync(generation);
+
+    public async Task TendAsync(ulong generation)
+    {
+        // A device is seen again: what lies there is served again before what is left is cleared.
+        await domain.LookForDevicesAsync();
+        if (await activator.RestoreLaterAsync())
+        {
+            await Chains.RestoredAsync();
+        }
+        await Chains.EndDeactivationsAsync();
+        // An entry that could not be cleared when its use ended would keep its volume from being removed for as long as this node runs.
+        await maps.ClearLeftBehindAsync(generation);
+    }
+
+    public Task CloseAsync() => activator.CloseAsync();
+
+    public Task HangUpAsync() => activator.HangUpAsync();
+
+    public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
+
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) => Chains.ActivateAsync(reference, readOnly, exclusive);
+
+    public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
+    {
+        var view = await LunReader.ViewAsync(domain, reference);
+        var volume = view.Find(reference);
+        if (activator.Find(volume.Uuid) is null && volume.Tags.Slot is { } slot)
+        {
+            await RefuseElsewhereAsync(volume, slot);
+        }
+        await Chains.DeactivateAsync(volume.Uuid, volume.Tags.Slot, force);
+        return await LunReader.DescribeAsync(view, reference);
+    }
+
+    public async Task<bool> IsActiveHereAsync(string reference) => await ActiveHereAsync(reference) is not null;
+
+    /// <summary>The answer goes into the live table, too (R12).</summary>
+    public async Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes)
+    {
+        var active = await ActiveHereAsync(reference) ?? throw Refusal.Conflict(
+            $"volume {reference} is no longer active on this host. Try again.");
+        var reply = await growth.GrowAsync(active.Volume, sizeBytes, CancellationToken.None, byPerson: true);
+        guests.Grew(new(domain.Uuid, active.Volume), active.Export.AllocatedBytes);
+        return reply;
+    }
+
+    async Task<VolumeReply> GetVolumeAsync(string reference)
+    {
+        var volume = await LunReader.DescribeAsync(await LunReader.ViewAsync(domain, reference), reference);
+        return Guid.TryParseExact(volume.Volume, "D", out var uuid) ? volume with { Growth = guests.GrowthOf(uuid) } : volume;
+    }
+
+    /// <summary>Otherwise whoever asks the wrong node would take the volume for deactivated.</summary>
+    async Task RefuseElsewhereAsync(VolumeInfo volume, int slot)
+    {
+        var users = (await ActivationMaps.ReadAllAsync(domain)).UsersOf(slot).Where(user => user.Use is SlotUse.ReadWrite or SlotUse.ReadOnly).ToList();
+        if (users.Count == 0 || users.Exists(user => user.Host == membership.Identity.HostId))
+        {
+            return;
+        }
+        throw await NotHere.RefusalAsync(membership, volume, users.Select(user => user.Host));
+    }
+
+    async Task<ActiveVolume?> ActiveHereAsync(string reference)
+    {
+        if (activator.Active.Count == 0)
+        {
+            return null;
+        }
+        return Guid.TryParseExact(reference, "D", out var uuid)
+            ? activator.Find(uuid)
+            : activator.Find((await LunReader.ViewAsync(domain)).Find(reference).Uuid);
+    }
+
+    static ActiveVolumeReply Describe(ActiveVolume active) => new(
+        active.Volume.ToString(), active.ReadOnly, active.Served.SocketPath, active.Export.AllocatedBytes, active.Export.SizeBytes,
+        active.Export.HeldWrites, 0, active.IsExclusive);
+}

@@ -1,0 +1,106 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.DataPath;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Maps;
+using OvirtSpm.LvmMetadata.Mapping;
+using OvirtSpm.Monitor;
+using OvirtSpm.Monitor.Watermark;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Qemu;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Domain.Paths;
+using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Block.Hosting;
+
+/// <summary>Wires what a node on a volume group has: volumes served or mapped, and grown by the SPM.</summary>
+static class VolumeGroupParts
+{
+    public static KindParts Create(NodeParts node, PoolDomain domain)
+    {
+        var (options, membership, metrics, history, log) = (node.Options, node.Membership, node.Metrics, node.History, node.Log);
+        var identity = membership.Identity;
+        var way = new GuestPath(options, domain.Uuid, isBlockDevice: domain.Lun.Data.Number is not null, log);
+        var mapped = way.Maps;
+        var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
+        {
+            IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false,
+        };
+        var policy = GrowthPolicy.Default with { ExtentBytes = domain.Group.ExtentSizeBytes, MinimumChunkBytes = domain.Group.ExtentSizeBytes, MinimumWatermarkBytes = domain.Group.ExtentSizeBytes / 2 };
+        VolumeActivator? activator = null;
+        GuestService? guests = null;
+        var growth = new VolumeGrowth(domain.Uuid, membership, () => activator!, node.Peers.Transport, node.Leader, policy)
+        {
+            Ids = new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)),
+            Refusals = new GrowthRefusals(ThisHost.BootClock) { History = history },
+            OnObjection = () => metrics.PeerRefused("answer"),
+        };
+        activator = new VolumeActivator(
+            domain, membership, maps, way.Server(node.GuestGroup), volume => growth.ForHeldWrites(volume, size => guests!.Grew(new VolumeKey(domain.Uuid, volume), size)),
+            node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log) { Mapped = mapped };
+        guests = new GuestService(
+            path => new UnixQmpTransport(path), path => activator.FindBySocket(path) is { ReadOnly: false } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
+            growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, ThisHost.BootClock, new MonitorInstruments(metrics.Meter), log)
+        {
+            Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history,
+        };
+        var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
+        var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
+        var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
+        var volumes = new VolumeGroupHost(domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice, Counters(node, domain, space), log) { Paths = paths };
+        return new KindParts(volumes, guests, growth.Refusals)
+        {
+            Space = space, Background = paths.RunAsync, WarmUpCommit = CommitWarmup.RunAsync, DataPath = way.Describe(),
+            Guard = () => GuardHolds(options, domain, activator, log),
+        };
+    }
+
+    static PoolCounters Counters(NodeParts node, PoolDomain domain, SpaceMonitor space)
+    {
+        var (metrics, history, refused) = (node.Metrics, node.History, new RefusedExtends(ThisHost.BootClock, node.History));
+        return new PoolCounters
+        {
+            OnCommit = (requests, took) =>
+            {
+                metrics.Committed(took, requests);
+                if (domain.Lun.Metadata is PvArea device)
+                {
+                    metrics.CommitStorage.Record(device.TakeWritingTime().TotalSeconds);
+                }
+                node.Health.Committed(took);
+            },
+            OnForeignWrite = () =>
+            {
+                metrics.ForeignWrites.Add(1);
+                history.Note(PoolEvent.Of(EventKind.ForeignWrite, "another program, such as stock lvm2, wrote the metadata"));
+            },
+            OnStaleWrite = found =>
+            {
+                metrics.StaleWrites.Add(1);
+                node.Log.Warn($"a stale write of a former SPM was found and replaced from memory: {found}");
+                history.Note(PoolEvent.Of(EventKind.StaleWrite, $"a late write of a former SPM was found and replaced: {found}"));
+            },
+            OnUnknown = () => metrics.CommitsUnacknowledged.Add(1),
+            OnExtend = metrics.Extended,
+            OnExtendRefused = refused.Note,
+            OnGroup = (group, given) => space.Saw(SpaceRules.Of(group, domain.Devices) with { GuestBytes = given }),
+            OnTakeover = () => metrics.Takeovers.Add(1),
+        };
+    }
+
+    /// <returns>Null where nothing waits that this process does not serve itself.</returns>
+    static HoldGuard? GuardHolds(NodeOptions options, PoolDomain domain, VolumeActivator activator, Microsoft.Extensions.Logging.ILogger log) =>
+        activator.Mapped is { MapsNew: true } mapped && (mapped.HoldsNew || mapped.HasHolds(domain.Group.Uuid))
+        ? HoldGuard.Start(
+            TimeSpan.FromSeconds(options.HoldLimitSeconds), DeviceMapper.LockOf(domain.Uuid), LvmDeviceName.UuidsOf(domain.Group.Uuid),
+            () => activator.HasRestored, ThisHost.BootClock, log)
+        : null;
+}

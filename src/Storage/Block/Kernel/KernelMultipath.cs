@@ -1,0 +1,44 @@
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Maps;
+using OvirtSpm.Storage.Block.Domain.Paths;
+
+namespace OvirtSpm.Storage.Block.Kernel;
+
+/// <summary>Multipath devices, from sysfs and device-mapper; what is configured, from multipathd.</summary>
+/// <remarks>The kernel's state is what I/O meets, and it can be read without the daemon.</remarks>
+sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
+{
+    readonly Lazy<DeviceMapper?> mapper = new(DeviceMapper.TryOpen);
+
+    public MultipathMap? Find(string path)
+    {
+        try
+        {
+            if (DeviceOpening.IdentityOf(path).Split(' ') is not ["device", var number])
+            {
+                return null;
+            }
+            return Sysfs.MultipathWwid($"/sys/dev/block/{number}") is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } told
+                ? MultipathMap.Parse(told.Name, wwid, told.Table, told.Status, NameOf)
+                : null;
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        {
+            return null; // no device-mapper device, or gone by now
+        }
+    }
+
+    public Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop) => daemon.QueueLimitAsync(map.Name, stop);
+
+    static string NameOf(string number)
+    {
+        try
+        {
+            return Path.GetFileName(Directory.ResolveLinkTarget($"/sys/dev/block/{number}", returnFinalTarget: true)?.FullName ?? number);
+        }
+        catch (IOException)
+        {
+            return number;
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Setup;
+using OvirtSpm.Storage.Block.Spm;
+
+namespace OvirtSpm.Storage.Block.Kernel;
+
+/// <summary>Finds and opens LUNs.</summary>
+static class LunAccess
+{
+    /// <param name="path">Of a device or an image file, or <c>wwid:</c> and a LUN's own name.</param>
+    /// <param name="devices">Where the domain's other devices are looked for, beside where the host that added them saw them.</param>
+    public static ILun OpenLun(string path, bool readOnly, int? sectorSize = null, long minimumBytes = 0, IReadOnlyList<string>? devices = null)
+    {
+        DomainAddress.RefuseDirectory(path, "has no LUN, and this command needs one");
+        var byWwid = new LunByWwid();
+        var first = byWwid.PathOf(path);
+        IReadOnlyList<string> others = [.. (devices ?? []).Concat(KnownDevices).Select(byWwid.PathOf)];
+        return new LunSet(Lun.Open(first, readOnly, sectorSize, minimumBytes), new DeviceFinder(others, first, readOnly, sectorSize), ThisHost.BootClock);
+    }
+
+    /// <summary>For verbs that take no option of their own.</summary>
+    static string[] KnownDevices => Environment.GetEnvironmentVariable("SPM_DEVICES")?.Split(':', StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    /// <summary>Where this host has a device that is named by its path or as <c>wwid:NAME</c>.</summary>
+    /// <exception cref="Refusal">No device has that name, or several have.</exception>
+    public static string PathOf(string given) => Path.GetFullPath(new LunByWwid().PathOf(given));
+
+    /// <summary>For settings: disks get other names when they are found in another order.</summary>
+    public static string StableNameOf(string given) =>
+        new LunByWwid().NameOf(given) ?? LvmFolder.NamesOf(given).Stable.FirstOrDefault(Path.GetFullPath(given));
+
+    /// <exception cref="Refusal">This host uses the LUN for something else.</exception>
+    public static DomainCreator Creator(ILun lun)
+    {
+        DeviceOpening.RefuseUsed(lun.Path);
+        return new DomainCreator(lun, ThisHost.BootClock, ThisHost.Choice, Environment.MachineName);
+    }
+}

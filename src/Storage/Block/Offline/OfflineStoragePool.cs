@@ -1,0 +1,120 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Spm.Terms;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Block.Offline;
+
+/// <summary>Answers requests straight on the LUN: what can be refused is refused before a host id is taken or a byte written.</summary>
+/// <remarks>The look before is only for comfort; everything is judged again under the lease.</remarks>
+sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStoragePool
+{
+    readonly LunReader reader = new(lun);
+
+    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        if (request.OnlyReads)
+        {
+            return await reader.AskAsync(request, progress, stop);
+        }
+        var view = await reader.ViewAsync();
+        var volume = VolumeOf(view, request);
+        Check(view, volume, request);
+        await using var pool = await OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
+        try
+        {
+            return await pool.AskAsync(Pinned(request, volume), progress, stop);
+        }
+        catch (Refusal gone) when (gone.Code == RefusalCode.NotFound && volume is not null && EndedBefore(request, volume))
+        {
+            // The new SPM ends what was left open before it is asked: this had been asked for, and is done.
+            object done = request is DeleteVolumeRequest ? new DeleteVolumeReply(volume.Name, volume.AllocatedBytes, (await reader.ViewAsync()).Group.Seqno) : VolumeReply.Merged(volume.Name);
+            return (TReply)done;
+        }
+    }
+
+    /// <summary>Becomes the SPM of the domain.</summary>
+    public static async Task<OfflinePool> LeadAsync(ILun lun, OfflinePorts ports, bool wait, CancellationToken stop)
+    {
+        var domain = await PoolDomain.OpenAsync(lun);
+        return await OfflinePool.OpenAsync(
+            domain, ports, wait,
+            (fence, membership) => SpmTerm.BeginAsync(domain, fence, ports.WallClock, membership.Identity.Name, new PoolCounters()),
+            async (term, membership) =>
+            {
+                var maps = new ActivationMaps(domain, membership.Identity.HostId, membership.Identity.MapOwner);
+                await maps.AdoptAsync(membership.Generation);
+                return new BlockStoragePool(
+                    (SpmTerm)term, maps, membership, ports.Imager(domain), ports.Choice, ports.WallClock, new PoolCounters(), ports.Log);
+            }, stop);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        lun.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    static VolumeInfo? VolumeOf(DomainView view, IPoolRequest request) => request switch
+    {
+        ExtendVolumeRequest asked => view.Find(asked.Volume),
+        DeleteVolumeRequest asked => view.Find(asked.Volume),
+        VolumeChange asked => view.Find(asked.Volume),
+        MeasureVolumeRequest asked => view.Find(asked.Volume),
+        _ => null,
+    };
+
+    void Check(DomainView view, VolumeInfo? volume, IPoolRequest request)
+    {
+        if (request is CreateVolumeRequest wanted)
+        {
+            VolumeCreation.RefuseUnsupported(wanted);
+        }
+        switch (request)
+        {
+            case CreateVolumeRequest { Parent: null, Source: null } asked:
+                VolumeSpec.From(asked, view.Domain.Uuid, view.Group.ExtentSizeBytes, ports.Choice);
+                break;
+            case ExtendVolumeRequest asked:
+                VolumeExtension.Check(volume!, asked.SizeBytes, view.Group.ExtentSizeBytes);
+                break;
+            case DeleteVolumeRequest:
+                VolumeRemoval.Check(view, volume!);
+                break;
+            case SpaceRequest asked:
+                SpaceDescription.Check(asked);
+                break;
+            case GuardRequest { On: { } on }:
+                GuardSetting.Check(view.Domain, view.Group, on);
+                break;
+            case CreateLeaseRequest asked:
+                UserLeaseName.Checked(asked.Name);
+                break;
+            case AddDeviceRequest asked:
+                lun.Others.Release(lun.Others.Open(asked.Path));
+                break;
+        }
+    }
+
+    /// <summary>By its whole uuid: what the name meant when we looked is what is changed, whatever else got that name since.</summary>
+    static IPoolRequest<TReply> Pinned<TReply>(IPoolRequest<TReply> request, VolumeInfo? volume)
+    {
+        IPoolRequest pinned = request switch
+        {
+            DeleteVolumeRequest asked => asked with { Volume = volume!.Name },
+            VolumeChange asked => asked with { Volume = volume!.Name },
+            MeasureVolumeRequest asked => asked with { Volume = volume!.Name },
+            ExtendVolumeRequest asked => asked with { Volume = volume!.Name },
+            _ => request,
+        };
+        return (IPoolRequest<TReply>)pinned;
+    }
+
+    static bool EndedBefore(IPoolRequest request, VolumeInfo volume) =>
+        request is VolumeChange { IsMerge: true } || (request is DeleteVolumeRequest && (volume.Tags.Initializing || volume.Tags.Removal != RemovalMark.None));
+}

@@ -1,0 +1,38 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Block.Offline;
+
+/// <summary>Brings disks in and out straight on the LUN, as its SPM for as long as that takes.</summary>
+sealed class OfflineTransfer(ILun lun, OfflinePorts ports, bool wait) : IFileTransfer
+{
+    readonly LunReader reader = new(lun);
+
+    public async Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop)
+    {
+        var view = await reader.ViewAsync();
+        VolumeSpec.From(ImageOrigin.Filled(request, new ImageOrigin.FileOf(file)), view.Domain.Uuid, view.Group.ExtentSizeBytes, ports.Choice);
+        await using var pool = await OpenAsync(stop);
+        return await pool.Pool.ImportVolumeAsync(request, file, progress, stop);
+    }
+
+    public async Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
+    {
+        var volume = (await reader.ViewAsync()).Find(reference);
+        await using var pool = await OpenAsync(stop);
+        await pool.Pool.ExportVolumeAsync(volume.Name, path, format, progress, stop);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        lun.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    Task<OfflinePool> OpenAsync(CancellationToken stop) => OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
+}

@@ -1,0 +1,97 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Linux;
+using OvirtSpm.LvmMetadata;
+using OvirtSpm.LvmMetadata.Store;
+using OvirtSpm.Storage.Block.Kernel;
+
+namespace OvirtSpm.Storage.Block.Setup;
+
+/// <param name="Holds">What is on it; null when it is empty.</param>
+sealed record LunCandidate(string Path, long SizeBytes, string? Holds);
+
+/// <summary>LUNs of this host that other hosts can have, too. Only reads.</summary>
+/// <param name="sysfs">Another tree in its place, for tests.</param>
+sealed class LunCandidates(string sysfs = "/sys")
+{
+    /// <summary>At the beginning, and as much at the end.</summary>
+    const int LookedAtBytes = 1 << 20;
+
+    /// <summary>In the path of a disk that comes over iSCSI, Fibre Channel or SAS.</summary>
+    static readonly string[] shared = ["/session", "/rport-", "/end_device-"];
+
+    /// <exception cref="Refusal">None, or several, are empty: a person has to choose.</exception>
+    public async Task<LunCandidate> ChooseAsync()
+    {
+        var found = new List<LunCandidate>();
+        foreach (var path in Paths())
+        {
+            try
+            {
+                found.Add(await LookAsync(path));
+            }
+            catch (Exception closed) when (closed is Refusal or IOException)
+            {
+                // In use, or it does not answer.
+            }
+        }
+        return found.Where(lun => lun.Holds is null && lun.SizeBytes >= DomainLimits.SmallestLunBytes).ToList() switch
+        {
+            [var only] => only,
+            [] => throw Refusal.NotFound(
+                $"no empty LUN of at least {SizeText.Format(DomainLimits.SmallestLunBytes)} is connected to this host. "
+                + $"{(found.Count == 0 ? "Map one to it, and log in (iscsiadm, multipath -ll)" : $"Found: {Describe(found)}")}. Or specify "
+                + "one with --lun."),
+            var several => throw Refusal.Conflict($"several LUNs are possible: {Describe(several)}. Choose one with --lun."),
+        };
+    }
+
+    /// <exception cref="Refusal">It cannot be opened, or is in use.</exception>
+    public static async Task<LunCandidate> LookAsync(string path, int? sectorSize = null)
+    {
+        using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
+        DeviceOpening.RefuseUsed(lun.Path);
+        var signatures = await DeviceProbe.ProbeAsync(lun.Metadata);
+        return new LunCandidate(path, lun.SizeBytes,
+            signatures.Count > 0 ? string.Join(", ", signatures) : await IsBlankAsync(lun.Metadata) ? null : "unrecognized data");
+    }
+
+    /// <summary>Not everything that people keep on a LUN has a signature: a database, an encrypted disk, a foreign file system.</summary>
+    static async Task<bool> IsBlankAsync(IPvArea lun)
+    {
+        var part = new byte[Math.Min(LookedAtBytes, lun.SizeBytes / lun.SectorSize * lun.SectorSize)];
+        foreach (var offset in (long[])[0, lun.SizeBytes / lun.SectorSize * lun.SectorSize - part.Length])
+        {
+            await lun.ReadAsync(offset, part);
+            if (part.AsSpan().ContainsAnyExcept((byte)0))
+            {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    internal IEnumerable<string> Paths()
+    {
+        foreach (var device in Sysfs.BlockDevices(sysfs))
+        {
+            if (Sysfs.MultipathWwid(device) is not null)
+            {
+                yield return Sysfs.MapperPath(device);
+            }
+            else if (!IsUsed(device) && (Directory.ResolveLinkTarget(device, returnFinalTarget: true)?.FullName ?? device) is var place && shared.Any(word => place.Contains(word, StringComparison.Ordinal)))
+            {
+                yield return "/dev/" + Path.GetFileName(device);
+            }
+        }
+    }
+
+    /// <summary>A path of a multipath device, or a disk with partitions.</summary>
+    static bool IsUsed(string device) =>
+        Directory.Exists($"{device}/holders") && Directory.EnumerateFileSystemEntries($"{device}/holders").Any()
+        || Directory.EnumerateDirectories(device).Any(part => File.Exists($"{part}/partition"));
+
+    static string Describe(IEnumerable<LunCandidate> luns) =>
+        string.Join("; ", luns.Select(lun => $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, {lun.Holds ?? "empty"}"));
+}

@@ -1,0 +1,63 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Domain.Paths;
+using OvirtSpm.Storage.Block.Kernel;
+using static OvirtSpm.Contracts.Finding;
+
+namespace OvirtSpm.Storage.Block.Setup;
+
+/// <summary>What <c>spm doctor</c> checks of a LUN: its devices, their paths and alignment, and this host's lvm2.</summary>
+static class LunCheck
+{
+    public static async Task<IReadOnlyList<Finding>> RunAsync(ILun lun, int? sectorSize)
+    {
+        var domain = await PoolDomain.OpenAsync(lun);
+        var missing = domain.Devices.Missing();
+        return
+        [
+            Fine("LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, domain {domain.Uuid}"),
+            .. missing.Select(device => Wrong("LUN",
+                $"the domain's device {device} is not visible on this host. Connect it, or specify it with --device")),
+            .. await Task.WhenAll(lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(path => PathsAsync(path, domain))),
+            .. lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(Alignment).OfType<Finding>(),
+            await LvmAsync([.. lun.DevicePaths], sectorSize),
+        ];
+    }
+
+    static async Task<Finding> PathsAsync(string path, PoolDomain domain)
+    {
+        var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
+        if (multipath.Find(path) is not { } map)
+        {
+            return Fine("paths", $"{path} is not a multipath device: it has one path");
+        }
+        var limit = await multipath.QueueLimitAsync(map, CancellationToken.None);
+        return map.Usable < map.Paths.Count ? Wrong("paths", $"{map.Usable} of {map.Paths.Count} paths to {path} are usable. Repair the others (multipath -ll)")
+            : QueueAdvice.For(map.Name, limit, domain.Timing) is { } advice ? Wrong("paths", advice)
+            : Fine("paths", $"{path} has {map.Paths.Count} paths");
+    }
+
+    /// <returns>Null where the kernel says nothing of it.</returns>
+    static Finding? Alignment(string path) =>
+        Sysfs.Text($"{Sysfs.DirectoryOf(path)}/alignment_offset") switch
+        {
+            null or "0" => null,
+            var offset => Wrong("alignment", $"{path} is misaligned by {offset} bytes against the storage's blocks, so each write costs "
+                + "two. Map the whole LUN, not a partition"),
+        };
+
+    static async Task<Finding> LvmAsync(string[] luns, int? sectorSize)
+    {
+        var devices = Array.FindAll(luns, DeviceOpening.IsBlockDevice);
+        return devices.Length == 0 ? Fine("lvm2", "cannot see a LUN that is a file") : await LvmLuns.PlanAsync(devices, sectorSize) switch
+        {
+            null => Fine("lvm2", "not installed"),
+            HostPlan.Nothing nothing => Fine("lvm2", $"ignores the LUN: {nothing.Why}"),
+            _ => Wrong("lvm2", "can open and change the LUN on this host. 'spm host setup "
+                + $"{string.Join(' ', devices.Select(path => $"--lun {path}"))} --yes' prevents that"),
+        };
+    }
+}

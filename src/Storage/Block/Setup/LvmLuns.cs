@@ -1,0 +1,53 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.LvmMetadata.Store;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
+
+namespace OvirtSpm.Storage.Block.Setup;
+
+/// <summary>A pool's LUNs as this host's lvm2 may know them.</summary>
+static class LvmLuns
+{
+    /// <param name="devices">Block devices, also an empty one.</param>
+    /// <returns>Null where no lvm2 is installed that could open them.</returns>
+    public static async Task<HostPlan?> PlanAsync(string[] devices, int? sectorSize)
+    {
+        try
+        {
+            return HostSetup.Plan(new LvmFolder("/").Read(), await LookAsync(devices, sectorSize));
+        }
+        catch (Refusal absent) when (absent.Code == RefusalCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    /// <remarks>What is hidden from lvm2 may be what this host starts from: only devices of a storage domain, and disks without a label.</remarks>
+    public static async Task<IReadOnlyList<HostLun>> LookAsync(string[] paths, int? sectorSize)
+    {
+        var (found, members, labels) = (new List<HostLun>(), new HashSet<string>(), new List<(string Path, string Pv)>());
+        foreach (var path in paths)
+        {
+            using var device = LunAccess.OpenLun(path, readOnly: true, sectorSize);
+            var group = (await device.ReadGroupAsync()).Group;
+            if (group is not null && PoolTags.StateOf(group.Tags) != DomainState.Ready)
+            {
+                throw Refusal.Conflict($"{path} belongs to volume group '{group.Name}', which is not a storage domain: "
+                    + "this host may need it. Nothing was changed.");
+            }
+            members.UnionWith(group?.PhysicalVolumes.Select(pv => pv.Uuid.Compact) ?? []);
+            var pv = (await NewPhysicalVolume.ReadLabelAsync(device.Metadata))?.PvUuid.Compact;
+            if (pv is not null)
+            {
+                labels.Add((path, pv));
+            }
+            var (names, stable) = LvmFolder.NamesOf(path);
+            found.Add(new HostLun(path, names, stable, pv));
+        }
+        return labels.FirstOrDefault(label => !members.Contains(label.Pv)) is { Path: { } stray }
+            ? throw Refusal.Conflict($"{stray} is a physical volume that belongs to none of the specified storage domains: this host may "
+                + "need it. If it is an additional device of a pool, specify the pool's first device too.")
+            : found;
+    }
+}

@@ -1,0 +1,38 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.LvmMetadata.Store;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Block.Spm;
+
+/// <summary>A domain as people and programs are told of it. Reads only.</summary>
+static class DomainDescription
+{
+    public static async Task<DomainReply> DescribeAsync(DomainView view)
+    {
+        var (domain, group) = (view.Domain, view.Group);
+        return new DomainReply(
+            domain.Uuid.ToString(), domain.Lun.Path, group.Uuid.ToString(), domain.Lun.SizeBytes, group.TotalExtents * group.ExtentSizeBytes,
+            domain.Devices.FreeExtents(group) * group.ExtentSizeBytes, group.ExtentSizeBytes, domain.Lun.SectorSize, domain.Tags.IoTimeoutSeconds,
+            domain.Tags.WatchdogTimeoutSeconds, group.Epoch ?? 0, group.Seqno, !domain.Tags.NotForOvirt, domain.Description.Version, domain is PoolDomain,
+            SpaceDescription.Describe(SpaceRules.Of(view)), domain.Description.Description is { Length: > 0 } text ? text : null, domain.Timing.FailoverBound.TotalSeconds,
+            [.. group.PhysicalVolumes.Skip(1).Select(pv => new DomainDeviceReply(pv.DeviceHint, pv.ExtentCount * group.ExtentSizeBytes, domain.Devices.Sees(pv)))],
+            await LargerAsync(view));
+    }
+
+    static async Task<IReadOnlyList<DomainDeviceReply>> LargerAsync(DomainView view)
+    {
+        var (lun, group) = (view.Domain.Lun, view.Group);
+        var larger = new List<DomainDeviceReply>();
+        foreach (var pv in group.PhysicalVolumes)
+        {
+            if ((pv.Index == 0 ? lun.Metadata : lun.Others.Metadata(pv.Uuid)) is { } device
+                && (await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes)).Volume is { } grown)
+            {
+                larger.Add(new DomainDeviceReply(device.Name, (grown.Extents.Count - pv.ExtentCount) * group.ExtentSizeBytes));
+            }
+        }
+        return larger;
+    }
+}

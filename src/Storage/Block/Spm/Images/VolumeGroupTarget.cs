@@ -1,0 +1,40 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.LvmMetadata.Edit;
+using OvirtSpm.Storage.Block.Spm.Terms;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Block.Spm.Images;
+
+/// <summary>A pool on a volume group that a volume comes to.</summary>
+/// <param name="request">R24: under which id the journal remembers that it arrived.</param>
+sealed class VolumeGroupTarget(SpmTerm term, VolumeGroupWork work, VolumeRemoval removal, VolumeCreation creation, RequestId? request = null) : MoveTarget(work)
+{
+    public override Guid Domain => term.Domain.Uuid;
+
+    public override long ExtentBytes => work.ExtentBytes;
+
+    public override IReadOnlyList<VolumeSegment> Segments(string volume, IReadOnlyList<SegmentReply> segments) =>
+        [.. segments.Select(segment => term.Domain.Devices.Segment(volume, segment))];
+
+    public override Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop) =>
+        creation.ReceiveAsync(new ImageOrigin.Arrival(from, volume, fill), stop);
+
+    /// <summary>Slots first, so that a crash leaves the tag.</summary>
+    public override async Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        foreach (var volume in chain.Where(volume => volume.Slot!.Legality != VolumeLegality.Legal))
+        {
+            await work.WriteSlotAsync(volume, slot => slot with { Legality = VolumeLegality.Legal });
+        }
+        await work.CommitAsync("take in", chain[0].Name, draft => chain
+            .Select(volume => draft.ChangeTags(volume.Name, [VolumeTags.MovedPrefix + volume.Tags.MovedFrom], []))
+            .ToList().MaxBy(outcome => outcome is EditOutcome.Done)!,
+            request is { } id ? [new JournalRecord.Answered(id, OperationKind.Create, chain[0].Uuid, OperationOutcome.Done)] : []);
+        return work.Find(chain[0].Name);
+    }
+
+    protected override Task DeleteAsync(VolumeInfo volume) => removal.DeleteAsync(volume.Name);
+}

@@ -1,0 +1,151 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.LvmMetadata.Edit;
+using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm.Terms;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Block.Spm.Images;
+
+/// <summary>Work on volumes that are LVs: held by entries in the activation map, changed by commits and in their slots.</summary>
+sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> generation, Func<int, Task<string>> hostName, VolumeRemoval removal) : ImageWork(term.Journal, term.Fence)
+{
+    public override long ExtentBytes => term.Volumes.Group.ExtentSizeBytes;
+
+    public override IReadOnlyList<VolumeInfo> Volumes => term.Volumes.View().Volumes;
+
+    public override VolumeInfo Find(string reference) => term.Volumes.Find(reference);
+
+    public override VolumeInfo? Find(Guid volume) => term.Volumes.Find(volume);
+
+    public override Task RefreshAsync(VolumeInfo volume) => volume.Tags.Slot is { } slot ? term.Volumes.RefreshSlotAsync(slot) : Task.CompletedTask;
+
+    /// <summary>R10, R13: entries of ours in the activation map first, then every other map: of this work and an activation that begins at
+    /// the same time at most one goes on.</summary>
+    public override async Task<IAsyncDisposable> HoldAsync(IReadOnlyList<VolumeInfo> volumes)
+    {
+        var holds = new Holds();
+        try
+        {
+            foreach (var volume in volumes)
+            {
+                var slot = volume.Tags.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. See 'spm domain check --lun'.");
+                holds.Add(await SlotHold.TryTakeAsync(maps, slot, generation)
+                    ?? throw Refusal.Conflict($"volume {volume.Name} is in use on the SPM's host; deactivate it first."));
+            }
+            var table = await maps.ReadAllAsync();
+            foreach (var volume in volumes)
+            {
+                if (table.UsersOf(volume.Tags.Slot!.Value).Where(user => user.Host != maps.HostId).ToList() is [var other, ..])
+                {
+                    throw Refusal.Conflict(other.Use == SlotUse.Unreadable
+                        ? $"the activation map of {await hostName(other.Host)} cannot be read, so volume {volume.Name} counts as in use there."
+                        : $"volume {volume.Name} is active on {await hostName(other.Host)}; deactivate it there first.");
+                }
+                // Read again under our entry: memory may be older than the LUN.
+                await term.Volumes.RefreshSlotAsync(volume.Tags.Slot.Value);
+            }
+            return holds;
+        }
+        catch
+        {
+            await holds.DisposeAsync();
+            throw;
+        }
+    }
+
+    public override async Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume) =>
+        volume.Tags.Slot is { } slot ? [.. (await maps.ReadAllAsync()).UsersOf(slot).Select(user => user.Host)] : [];
+
+    public override ImageLayer Layer(VolumeInfo volume)
+    {
+        var group = term.Volumes.Group;
+        var lv = group.Find(volume.Name) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted in the meantime.");
+        var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot.");
+        return new ImageLayer(
+            volume.Name, slot.Format, slot.Format == VolumeFormat.Raw ? Math.Min(slot.CapacityBytes, lv.SizeBytes) : lv.SizeBytes, VolumeExtension.Segments(group, lv), slot.HasParent);
+    }
+
+    public override IDisposable Promise(Guid volume, long bytes, string what) => term.Space.Promise(volume, bytes, Guid.Empty, what);
+
+    public override async Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
+    {
+        Fenced(volume.Name);
+        await term.Volumes.ChangeSlotAsync(volume.Tags.Slot!.Value, volume.Uuid, new FencedArea(term.Domain.Slots, term.Fence), change);
+        return Find(volume.Name);
+    }
+
+    public override Task ExtendAsync(VolumeInfo volume, long bytes) => CommitAsync("extend", volume.Name, draft =>
+        SpaceRules.Refuse(draft, volume.Name, bytes / ExtentBytes, SpaceUse.Person) ?? draft.Extend(volume.Name, bytes / ExtentBytes));
+
+    public override Task ReduceAsync(VolumeInfo volume, long bytes) => CommitAsync("reduce", volume.Name, draft => draft.Reduce(volume.Name, bytes / ExtentBytes));
+
+    /// <summary>The slot first: its word counts.</summary>
+    public override async Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent)
+    {
+        volume = await WriteSlotAsync(volume, slot => slot with { Parent = parent });
+        await TagAsync(volume, volume.Tags with { Parent = parent }, "name the parent");
+        return Find(volume.Name);
+    }
+
+    public override Task MarkPartAsync(VolumeInfo volume, Guid? of) => TagAsync(volume, volume.Tags with { PartOf = of }, "mark");
+
+    public override Task DeleteAsync(VolumeInfo volume) => removal.DeleteAsync(volume.Name);
+
+    public override async Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, VolumeInfo volume, long toBytes = 0)
+    {
+        var operation = term.Journal.Begin(kind, request, volume.Uuid, 0, toBytes);
+        var result = await term.Worker.SubmitAsync($"begin {kind} {volume.Name}", _ => new EditOutcome.AlreadyThere(0), operation);
+        if (result is not PoolResult.Done)
+        {
+            term.Journal.Leave(operation);
+            throw PoolRefusals.Of(result, $"volume {volume.Name} was not changed", term.Volumes.Group);
+        }
+        return operation;
+    }
+
+    /// <returns>The group as it was committed.</returns>
+    public async Task<VolumeGroup> CommitAsync(string what, string volume, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
+        await term.Worker.SubmitAsync($"{what} {volume}", apply, records) is var result && result is PoolResult.Done done
+            ? done.Group
+            : throw PoolRefusals.Of(result, $"the step '{what}' failed for volume {volume}", term.Volumes.Group);
+
+    Task TagAsync(VolumeInfo volume, VolumeTags tags, string what)
+    {
+        var (before, after) = (volume.Tags.ToTags(), tags.ToTags());
+        return CommitAsync(what, volume.Name, draft => draft.ReplaceTags(volume.Name, before, after));
+    }
+
+    sealed class Holds : IAsyncDisposable
+    {
+        readonly List<SlotHold> holds = [];
+
+        public void Add(SlotHold hold) => holds.Add(hold);
+
+        public async ValueTask DisposeAsync()
+        {
+            List<Exception> failed = [];
+            foreach (var hold in holds)
+            {
+                try
+                {
+                    await hold.DisposeAsync();
+                }
+                catch (Exception error) when (error is IOException or Refusal)
+                {
+                    // The others must be given back, too; adopting the host id clears what stays.
+                    failed.Add(error);
+                }
+            }
+            if (failed.Count > 0)
+            {
+                throw failed[0];
+            }
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Storage.Block.Spm.Terms;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Block.Spm;
+
+/// <summary>Changes the pool's rules for space: one commit.</summary>
+static class SpaceSetting
+{
+    public static async Task<SpaceReply> SetAsync(SpmTerm term, SpaceRequest request)
+    {
+        SpaceDescription.Check(request);
+        var result = await term.Worker.SubmitAsync("set the rules for space", draft =>
+        {
+            var now = SpaceTags.Parse(draft.Tags);
+            var next = SpaceDescription.Changed(now, request);
+            return draft.ReplaceVgTags([.. draft.Tags.Where(SpaceTags.IsSpace)], next.ToTags());
+        });
+        return result is PoolResult.Done
+            ? SpaceDescription.Describe(SpaceRules.Of(term.Volumes.View()))
+            : throw PoolRefusals.Of(result, "the space rules were not changed", term.Volumes.Group);
+    }
+}

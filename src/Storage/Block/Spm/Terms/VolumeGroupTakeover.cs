@@ -1,0 +1,30 @@
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Storage.Block.Spm.Terms;
+
+/// <summary>Takes a pool on a volume group over.</summary>
+/// <param name="host">Its name, for the metadata's text.</param>
+sealed class VolumeGroupTakeover(PoolDomain domain, TimeProvider clock, string host, PoolCounters counters) : ITakeover
+{
+    public Task<TermStart> BeginAsync(PoolFence fence) => SpmTerm.BeginAsync(domain, fence, clock, host, counters);
+
+    public async Task<string?> RehearseAsync()
+    {
+        try
+        {
+            var read = await domain.Lun.ReadGroupAsync(domain.Seen.Newest);
+            return read.Group is not { } group ? read.Problem
+                : group.Uuid != domain.Group.Uuid ? "the LUN holds a different volume group"
+                : domain.MovedSince(group);
+        }
+        catch (IOException failed)
+        {
+            return failed.Message;
+        }
+    }
+
+    public void Begun() => counters.TookOver();
+}

@@ -1,0 +1,356 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases;
+using OvirtSpm.LvmMetadata.Edit;
+using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm.Images;
+using OvirtSpm.Storage.Block.Spm.Terms;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Block.Spm;
+
+/// <summary>Creates a volume: LV marked INITIALIZING → image → volume lease → slot → final tags.</summary>
+/// <remarks>
+/// A crash anywhere leaves an LV tagged INITIALIZING, an open operation in the journal and nothing else that counts: the next SPM takes it back.
+/// The LV carries its slot's tag from the start: the slot is then taken for every later SPM, and this host's activation-map entry
+/// for it keeps a successor from giving the extents away while a write of ours may still be on its way (R13). oVirt counts these tags, too;
+/// it does not read the journal, which also names the operation.
+/// </remarks>
+sealed class VolumeCreation(
+    SpmTerm term, ActivationMaps maps, Func<ulong> generation, IVolumeImager imager, VolumeRemoval removal, VolumeGroupWork work, GrowthPolicy policy,
+    IChoice choice, TimeProvider clock, string host)
+{
+    /// <summary>The largest sector of a device: the end of a disk from outside need not be on one.</summary>
+    const long ZeroUnit = 4096;
+
+    readonly HashSet<Guid> underWay = [];
+    readonly Lock guard = new();
+
+    /// <param name="outside">What it is filled from, if that comes from outside the pool.</param>
+    /// <param name="stop">Takes it back, as long as it is not filled.</param>
+    /// <param name="amend">As in <see cref="OvirtSpm.VolumeOps.Live.CreateMarked"/>.</param>
+    public async Task<VolumeInfo> CreateAsync(
+        CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
+        Func<VolumeSlot, VolumeSlot>? amend = null)
+    {
+        RefuseUnsupported(request);
+        (var origin, request) = outside is null ? ImageOrigin.Of(request, work, isKept: amend is not null) : (outside, ImageOrigin.Filled(request, outside));
+        var wanted = VolumeSpec.From(request, term.Domain.Uuid, term.Volumes.Group.ExtentSizeBytes, choice) with { Amend = amend };
+        if (origin is ImageOrigin.On { Parent: var below })
+        {
+            wanted = wanted with { Parent = below.Uuid, Sequence = below.Slot!.Sequence + 1 };
+        }
+        return await AloneAsync(wanted, async () =>
+            await AlreadyThereAsync(wanted, isCopy: outside is null) ?? await CreateAsync(wanted, origin, id, new Filling(progress ?? new Progress<double>(), stop)));
+    }
+
+    /// <exception cref="Refusal">Only a domain on files can do it.</exception>
+    public static void RefuseUnsupported(CreateVolumeRequest request)
+    {
+        if (request.Adopt is { } file)
+        {
+            throw Refusal.Unsupported(
+                $"{file} cannot be adopted: volumes on a LUN are not files. Copy its content with 'spm volume import'.");
+        }
+        if (request is { Preallocate: true, Format: "cow" })
+        {
+            throw Refusal.Unsupported(
+                "a cow volume on a LUN grows on demand and cannot be preallocated. Use --format raw, which allocates all space up front.");
+        }
+    }
+
+    /// <summary>A volume of another domain, as it is there.</summary>
+    public Task<VolumeInfo> ReceiveAsync(ImageOrigin.Arrival arrival, CancellationToken stop)
+    {
+        var slot = arrival.Volume.Slot;
+        var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
+        return AloneAsync(wanted, () => term.Volumes.Find(wanted.Uuid) is null
+            ? CreateAsync(wanted, arrival, null, new Filling(new Progress<double>(), stop))
+            : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed."));
+    }
+
+    async Task<VolumeInfo> AloneAsync(VolumeSpec wanted, Func<Task<VolumeInfo>> create)
+    {
+        lock (guard)
+        {
+            if (!underWay.Add(wanted.Uuid))
+            {
+                throw Refusal.Conflict($"volume {wanted.Uuid} is being created right now; try again in a moment.");
+            }
+        }
+        try
+        {
+            var there = await create();
+            Fenced(wanted); // R1: what is said rests on a term that still lasts
+            return there;
+        }
+        finally
+        {
+            lock (guard)
+            {
+                underWay.Remove(wanted.Uuid);
+            }
+        }
+    }
+
+    /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
+    async Task<VolumeInfo?> AlreadyThereAsync(VolumeSpec wanted, bool isCopy)
+    {
+        if (term.Volumes.Find(wanted.Uuid) is not { } there)
+        {
+            return null;
+        }
+        if (there.Tags.Initializing)
+        {
+            await removal.RemoveLeftoverAsync(there);
+            return null;
+        }
+        if (there.Tags.Removal != RemovalMark.None)
+        {
+            // "It is there already" would be the acknowledgement of a volume that is gone a moment later.
+            throw Refusal.Conflict($"volume {wanted.Uuid} exists and is being deleted; try again when the deletion has finished.");
+        }
+        return wanted.Accept(there, isCopy);
+    }
+
+    async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, RequestId? id, Filling filling)
+    {
+        await using var kept = await origin.KeepAsync(work);
+        origin.Recheck(work);
+        if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })
+        {
+            ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
+        }
+        using var promised = term.Space.Promise(
+            wanted.Uuid, wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes), wanted.Parent, $"volume {wanted.Name} was not created");
+        var slot = term.Volumes.ReserveSlot();
+        var operation = term.Journal.Begin(OperationKind.Create, id, wanted.Uuid, 0, wanted.CapacityBytes);
+        try
+        {
+            return await CreateAsync(wanted, origin, slot, operation, filling);
+        }
+        finally
+        {
+            // What has not ended by now is the recovery's: this SPM's or the next one's.
+            term.Journal.Leave(operation);
+            // Also when tidying up failed: the slot would be lost to this term, and the domain has only so many.
+            term.Volumes.ReleaseSlot(slot);
+        }
+    }
+
+    async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, int slot, JournalRecord.Begun operation, Filling filling)
+    {
+        var finished = false;
+        try
+        {
+            await using var hold = await SlotHold.TryTakeAsync(maps, slot, generation)
+                ?? throw Refusal.Conflict($"slot {slot} is still in use on this node by a deleted volume; try again in a moment.");
+            var group = await CommitLvAsync(wanted, slot, await BytesAsync(wanted, origin, filling.Stop), operation);
+            var segments = VolumeExtension.Segments(group, group.Find(wanted.Name)!);
+            await FillAsync(wanted, origin, segments, filling);
+            filling.Stop.ThrowIfCancellationRequested();
+            Fenced(wanted);
+            await ResourceFormat.InitialiseAsync(
+                new FencedArea(term.Domain.Leases, term.Fence), SlotGeometry.LeaseOffsetBytes(slot), term.Domain.Geometry, term.Domain.Lockspace, wanted.Name);
+            await new SlotStore(new FencedArea(term.Domain.Slots, term.Fence), term.Domain.Uuid).WriteAsync(slot, wanted.Uuid, SlotOf(wanted, origin));
+            await term.Volumes.RefreshSlotAsync(slot);
+            if (origin is ImageOrigin.On { Parent.Slot.Role: VolumeRole.Leaf } on)
+            {
+                // Before the child is one: whoever reads slots only, as oVirt does, never sees a leaf that has children.
+                await work.WriteSlotAsync(on.Parent, below => below with { Role = VolumeRole.Internal });
+            }
+            await CommitTagsAsync(wanted, (origin as ImageOrigin.Arrival)?.From, slot, operation);
+            finished = true;
+            return term.Volumes.Find(wanted.Uuid)!;
+        }
+        finally
+        {
+            if (!finished && term.Fence.MayWrite() && term.Volumes.Find(wanted.Uuid) is { Tags.Initializing: true } leftover)
+            {
+                await removal.RemoveLeftoverAsync(leftover);
+                if (origin is ImageOrigin.On { Parent: var parent })
+                {
+                    await new ImageLabels(work).ChildLeftAsync(parent.Uuid);
+                }
+            }
+        }
+    }
+
+    /// <summary>What arrives keeps all that is said of it; ILLEGAL is how oVirt says that it is not to be used yet.</summary>
+    VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin) => origin is ImageOrigin.Arrival { Volume.Slot: var there }
+        ? there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }
+        : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow());
+
+    async Task<long> BytesAsync(VolumeSpec wanted, ImageOrigin origin, CancellationToken stop)
+    {
+        var extent = term.Volumes.Group.ExtentSizeBytes;
+        if (origin is ImageOrigin.Arrival arrival)
+        {
+            // A file of a pool on files may end anywhere.
+            return CowSizes.RoundUp(arrival.Volume.AllocatedBytes, extent);
+        }
+        if (wanted.Format == VolumeFormat.Raw)
+        {
+            return CowSizes.RawBytes(wanted.CapacityBytes, extent);
+        }
+        // It grows while it is filled. What can surely not be had is refused before an hour of copying.
+        if (await MeasureAsync(origin, stop) is { } content)
+        {
+            RefuseWithoutSpace(wanted, CowSizes.RoundUp(Math.Min(content, wanted.MaximumBytes(extent)), extent) / extent);
+        }
+        return (policy with { ExtentBytes = extent }).Initial(wanted.CapacityBytes);
+    }
+
+    /// <returns>Null where only reading tells: of a raw image all that was ever written counts, zeros included.</returns>
+    async Task<long?> MeasureAsync(ImageOrigin origin, CancellationToken stop) => origin switch
+    {
+        ImageOrigin.CopyOf { Chain: var chain } when chain.All(layer => layer.Slot!.Format == VolumeFormat.Cow) =>
+            await imager.Content.MeasureAsync([.. chain.Select(work.Layer)], VolumeFormat.Cow, stop),
+        ImageOrigin.FileOf { Source: { Format: DiskFormat.Qcow2 or DiskFormat.Vmdk } file } => await imager.Transfer.MeasureAsync(file, VolumeFormat.Cow, stop),
+        _ => null,
+    };
+
+    void RefuseWithoutSpace(VolumeSpec wanted, long extents)
+    {
+        var group = term.Volumes.Group;
+        var free = term.Domain.Devices.FreeExtents(group);
+        if ((SpaceRules.Refuse(new VolumeGroupDraft(group), wanted.Name, extents, SpaceUse.Creation) ?? (extents > free ? new EditOutcome.NoSpace(extents, free) : null)) is { } none)
+        {
+            throw PoolRefusals.Of(new PoolResult.Refused(none), $"volume {wanted.Name} was not created", group);
+        }
+    }
+
+    async Task<VolumeGroup> CommitLvAsync(VolumeSpec wanted, int slot, long bytes, JournalRecord.Begun operation)
+    {
+        var extent = term.Volumes.Group.ExtentSizeBytes;
+        var tags = (VolumeTags.Created with { Slot = slot }).ToTags();
+        var id = LvmUuid.FromRandomBytes(RandomIdentity.Bytes(choice, LvmUuid.Length));
+        var result = await term.Worker.SubmitAsync(
+            $"create {wanted.Name}", draft => SpaceRules.Refuse(draft, wanted.Name, bytes / extent, SpaceUse.Creation)
+                ?? draft.CreateLinear(wanted.Name, id, bytes / extent, tags, clock.GetUtcNow(), host), operation);
+        return result is PoolResult.Done done ? done.Group : throw PoolRefusals.Of(result, $"volume {wanted.Name} was not created", term.Volumes.Group);
+    }
+
+    async Task FillAsync(VolumeSpec wanted, ImageOrigin origin, IReadOnlyList<SegmentReply> segments, Filling filling)
+    {
+        switch (origin, wanted.Format)
+        {
+            case (ImageOrigin.On { Parent: var parent }, _):
+                await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite, new ParentName(parent.Name, parent.Slot!.Format));
+                break;
+            case (ImageOrigin.CopyOf { Chain: var chain }, _):
+                var copy = await TargetAsync(wanted, segments, chain[0].Slot!.CapacityBytes);
+                await GrowingAsync(wanted, copy, (into, grow) =>
+                    imager.Content.CopyAsync([.. chain.Select(work.Layer)], into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
+                break;
+            case (ImageOrigin.FileOf { Source: var file }, _):
+                var target = await TargetAsync(wanted, segments, file.VirtualSizeBytes);
+                await GrowingAsync(wanted, target, (into, grow) => imager.Transfer.ImportAsync(file, into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
+                break;
+            case (ImageOrigin.Sent { Upload: var upload }, _):
+                await GrowingAsync(wanted, await TargetAsync(wanted, segments, upload.SizeBytes), async (into, grow) =>
+                {
+                    await using var disk = await imager.Transfer.OpenAsync(into, grow, term.Fence.MayWrite, filling.Stop);
+                    await upload.RunAsync(disk, term.Fence.MayWrite, filling.Progress, filling.Stop);
+                });
+                break;
+            case (ImageOrigin.Arrival arrival, _):
+                await arrival.Fill(segments, filling.Stop);
+                // The other pool may have let any guest write any header.
+                await imager.Content.CheckAsync([new ImageLayer(wanted.Name, wanted.Format, arrival.Volume.AllocatedBytes, segments, arrival.Volume.Slot.HasParent)]);
+                break;
+            case (_, VolumeFormat.Cow):
+                await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite);
+                break;
+            case (_, _) when !wanted.NoZero:
+                await imager.ZeroAsync(segments, term.Fence.MayWrite);
+                break;
+        }
+    }
+
+    /// <summary>Ready to be written from its start.</summary>
+    /// <param name="comingBytes">What lies behind is copied by nobody, and has to read as zeros.</param>
+    async Task<ImageLayer> TargetAsync(VolumeSpec wanted, IReadOnlyList<SegmentReply> segments, long comingBytes)
+    {
+        if (wanted.Format == VolumeFormat.Cow)
+        {
+            await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite);
+            return new ImageLayer(wanted.Name, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, HasParent: false);
+        }
+        await imager.ZeroAsync(VolumeExtension.Behind(segments, comingBytes / ZeroUnit * ZeroUnit), term.Fence.MayWrite);
+        return new ImageLayer(wanted.Name, VolumeFormat.Raw, wanted.CapacityBytes, segments, HasParent: false);
+    }
+
+    /// <summary>What a thin image needs is known only when it has come: extent by extent, as for a guest.</summary>
+    async Task GrowingAsync(VolumeSpec wanted, ImageLayer empty, Func<ImageLayer, GrowLayer?, Task> fill)
+    {
+        if (wanted.Format == VolumeFormat.Raw)
+        {
+            await fill(empty, null);
+            return;
+        }
+        Refusal? refused = null;
+        try
+        {
+            await fill(empty with { SizeBytes = wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes) }, async bytes =>
+            {
+                try
+                {
+                    refused = null;
+                    return await GrowAsync(wanted, bytes);
+                }
+                catch (Refusal why)
+                {
+                    refused = why;
+                    throw;
+                }
+            });
+        }
+        catch (Refusal) when (refused is not null)
+        {
+            // The tool knows only that a write failed.
+            throw refused;
+        }
+    }
+
+    async Task<IReadOnlyList<SegmentReply>> GrowAsync(VolumeSpec wanted, long bytes)
+    {
+        var extents = CowSizes.RoundUp(bytes, term.Volumes.Group.ExtentSizeBytes) / term.Volumes.Group.ExtentSizeBytes;
+        var group = await work.CommitAsync("fill", wanted.Name, draft => SpaceRules.Refuse(draft, wanted.Name, extents, SpaceUse.Creation) ?? draft.Extend(wanted.Name, extents));
+        return VolumeExtension.Segments(group, group.Find(wanted.Name)!);
+    }
+
+    async Task CommitTagsAsync(VolumeSpec wanted, Guid? movedFrom, int slot, JournalRecord.Begun operation)
+    {
+        var before = (VolumeTags.Created with { Slot = slot }).ToTags();
+        var after = (VolumeTags.Finished(wanted.Image, wanted.Parent, slot) with { MovedFrom = movedFrom }).ToTags();
+        var result = await term.Worker.SubmitAsync(
+            $"finish {wanted.Name}", draft => draft.ReplaceTags(wanted.Name, before, after),
+            new JournalRecord.Ended(operation.Operation, OperationOutcome.Done));
+        if (result is not PoolResult.Done)
+        {
+            throw PoolRefusals.Of(result, $"the creation of volume {wanted.Name} did not complete", term.Volumes.Group);
+        }
+    }
+
+    /// <summary>R13: between commits the fence is asked before every write to the special volumes, too.</summary>
+    void Fenced(VolumeSpec wanted)
+    {
+        if (!term.Fence.MayWrite())
+        {
+            throw Refusal.NotLeader(
+                $"volume {wanted.Name} was not created: {term.Fence.ClosedBecause ?? "the deadline passed"}. " +
+                "The partial volume is marked as incomplete; try again.");
+        }
+    }
+
+    /// <summary>Whom to tell how far it is, and who may end it.</summary>
+    sealed record Filling(IProgress<double> Progress, CancellationToken Stop);
+}

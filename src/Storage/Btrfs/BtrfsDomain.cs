@@ -1,0 +1,113 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Storage.Local;
+using OvirtSpm.Storage.Local.Kernel;
+
+namespace OvirtSpm.Storage.Btrfs;
+
+/// <summary>Makes and removes domains on btrfs.</summary>
+static class BtrfsDomain
+{
+    const string Package = "btrfs-progs";
+
+    /// <param name="Device">Gets a new file system, which is mounted at the directory; null: the directory is on btrfs already.</param>
+    /// <param name="Wipe">Also when something is on the device, or an earlier domain in the directory.</param>
+    /// <param name="Kept">Where it stands what an earlier domain of this uuid had.</param>
+    public sealed record Options(Guid Uuid, StoreSettings Settings, string? Device, bool Wipe, string? Kept = null);
+
+    /// <returns>What a person has to do yet; null: nothing.</returns>
+    public static async Task<string?> CreateAsync(string path, Options options)
+    {
+        if (options.Settings.Homes is { } given && (!Path.IsPathRooted(given) || !Directory.Exists(given)))
+        {
+            throw Refusal.Invalid($"--homes {given}: specify the absolute path of an existing directory.");
+        }
+        var later = options.Device is { } device ? await MakeFileSystemAsync(path, device, options.Wipe) : null;
+        if (!Directory.Exists(path))
+        {
+            throw Refusal.Invalid(
+                $"the directory {path} does not exist. Create it on btrfs, or use --device DEV to create a new file system there.");
+        }
+        var mount = ShareMount.Of(path);
+        if (mount.FileSystem != "btrfs")
+        {
+            throw Refusal.Conflict($"{path} is on {mount.FileSystem}. Specify a directory on btrfs, "
+                + $"or use --device DEV to create a new file system on that device and mount it at {path}.");
+        }
+        if (mount.Options.Contains("ro"))
+        {
+            throw Refusal.Conflict($"{path} is mounted read-only: 'mount -o remount,rw {mount.Point}', then try again.");
+        }
+        if (options.Settings.Homes is { } homes && ShareMount.Of(homes).Point == mount.Point)
+        {
+            throw Refusal.Invalid($"--homes {homes} is on the same disk as the domain: "
+                + "data that must not be lost belongs on another file system, such as a share.");
+        }
+        var places = new BtrfsPlaces(path);
+        if (File.Exists(places.Domain))
+        {
+            throw Refusal.Conflict($"{path} already contains a domain. 'spm domain remove --domain {path} --yes' removes it.");
+        }
+        places.Folders.ToList().ForEach(folder => Directory.CreateDirectory(folder));
+        var kept = new KeptVolumes(options.Uuid, options.Kept);
+        foreach (var lost in kept.Read())
+        {
+            NotesText.Write(places.KnownOf(lost.Uuid), lost);
+        }
+        // Last: with it the domain is there.
+        NotesText.Write(places.Domain, new BtrfsDomainNotes(options.Uuid, BtrfsDomainNotes.CurrentVersion, null, null, null).With(options.Settings));
+        return later;
+    }
+
+    /// <summary>Removes a domain with all that is in it; the file system stays.</summary>
+    public static async Task RemoveAsync(string path, bool yes, CancellationToken stop)
+    {
+        await using var store = await BtrfsStore.OpenAsync(path, null, stop);
+        var volumes = await store.ListAsync();
+        if (!yes)
+        {
+            throw Refusal.Conflict($"{path}: domain {store.Uuid} with {volumes.Count} volumes would be lost. Add --yes to remove it.");
+        }
+        foreach (var volume in volumes)
+        {
+            if (volume.Use != VolumeUse.None || await store.FindUserAsync(volume) is not null)
+            {
+                throw Refusal.Conflict($"{path}: cannot remove the domain: "
+                    + $"volume {LocalDescription.Called(volume.Notes)} is in use on this host. Deactivate it first.");
+            }
+        }
+        var places = new BtrfsPlaces(path);
+        // First: without it the domain is not there any more, and what is left is only files.
+        File.Delete(places.Domain);
+        foreach (var folder in (string[])[places.Volumes, places.Bases, places.Drafts, places.Gone])
+        {
+            Directory.EnumerateFileSystemEntries(folder).ToList().ForEach(BtrfsTrash.Delete);
+            Directory.Delete(folder);
+        }
+        new KeptVolumes(store.Uuid).ForgetAll();
+        Directory.Delete(places.Own, recursive: true);
+    }
+
+    static async Task<string> MakeFileSystemAsync(string path, string device, bool wipe)
+    {
+        DeviceOpening.RefuseUsed(device);
+        Directory.CreateDirectory(path);
+        if (Directory.EnumerateFileSystemEntries(path).Any())
+        {
+            throw Refusal.Conflict(
+                $"{path} is not empty, and mounting a file system there would hide its contents. Specify a new directory.");
+        }
+        var (code, _, complaint) = await HostTool.AskAsync(Package, "mkfs.btrfs", ["-q", .. wipe ? (string[])["-f"] : [], device]);
+        if (code != 0)
+        {
+            throw Refusal.Conflict(complaint.Contains("-f", StringComparison.Ordinal)
+                ? $"{device} already contains data. 'wipefs {device}' lists the signatures; --wipe overwrites them."
+                    : $"cannot create a file system on {device}: {complaint.Trim().ReplaceLineEndings(" ")}");
+        }
+        await HostTool.RunAsync("mount", "mount", "-t", "btrfs", "-o", "noatime", device, path);
+        var uuid = (await HostTool.RunAsync("util-linux", "blkid", "-s", "UUID", "-o", "value", device)).Trim();
+        return $"{device} is mounted at {path} until this host reboots. To make the mount persistent, "
+            + $"add this line to /etc/fstab:\nUUID={uuid} {path} btrfs noatime 0 0";
+    }
+}

@@ -1,0 +1,16 @@
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Storage.Local;
+
+namespace OvirtSpm.Storage.Btrfs;
+
+/// <summary>Who a domain on btrfs is; stored.</summary>
+/// <param name="Space">As tags of a volume group have it.</param>
+sealed record BtrfsDomainNotes(Guid Uuid, int Version, string? Description, IReadOnlyList<string>? Space, string? Homes)
+{
+    public const int CurrentVersion = 1;
+
+    public StoreSettings Settings => new(Description, SpaceTags.Parse(Space ?? []), Homes);
+
+    public BtrfsDomainNotes With(StoreSettings settings) =>
+        this with { Description = settings.Description, Space = settings.Space.ToTags() is { Length: > 0 } tags ? tags : null, Homes = settings.Homes };
+}

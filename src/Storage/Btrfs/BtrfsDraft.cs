@@ -1,0 +1,36 @@
+using OvirtSpm.Storage.Local;
+using OvirtSpm.Storage.Local.Kernel;
+
+namespace OvirtSpm.Storage.Btrfs;
+
+/// <summary>A subvolume that nobody sees yet.</summary>
+/// <param name="onLeft">Told when it is to be removed.</param>
+sealed class BtrfsDraft(BtrfsStore store, string place, VolumeNotes notes, Action onLeft) : IVolumeDraft
+{
+    bool isPublished;
+
+    public string Place => place;
+
+    public string Path => $"{place}/{(notes.Content == VolumeContent.Tree ? BtrfsPlaces.TreeFolder : BtrfsPlaces.DiskFile)}";
+
+    public Task<StoredVolume> PublishAsync() => Task.Run(() =>
+    {
+        var told = notes.Content == VolumeContent.Tree && notes.IsTemplate ? notes with { ContentBytes = TreeUsers.SizeOf(Path) } : notes;
+        NotesText.Write($"{place}/{BtrfsPlaces.NotesFile}", told);
+        var published = store.Publish(place, told);
+        isPublished = true;
+        return published;
+    });
+
+    public Task<IReadOnlyList<ChangedRun>> RunsAsync(StoredVolume? since) => Task.Run(() =>
+        FileExtents.Compare(FileExtents.Read(Path), since is null ? null : FileExtents.Read(store.PathOf(since)), notes.SizeBytes));
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!isPublished)
+        {
+            await Task.Run(() => BtrfsTrash.Delete(place));
+            onLeft();
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A file from outside that becomes a volume as it is: by one more name, so that a crash at any moment leaves one of the two.</summary>
+/// <remarks>Held (F2) from before it is looked at until it is the volume. Its old name goes last.</remarks>
+sealed class AdoptedFile : IAsyncDisposable
+{
+    readonly FileTerm term;
+    readonly string outside;
+    readonly IOpenFile file;
+    string path;
+    bool isRaw;
+
+    AdoptedFile(FileTerm term, string outside, string path, IOpenFile file) => (this.term, this.outside, this.path, this.file) = (term, outside, path, file);
+
+    /// <summary>What a guest sees.</summary>
+    public long DiskBytes { get; private set; }
+
+    /// <exception cref="Refusal">It is not what it was declared to be, or may not be taken. Nothing was changed.</exception>
+    public static async Task<AdoptedFile> TakeAsync(FileTerm term, CreateVolumeRequest request)
+    {
+        if (request is not { Parent: null, Source: null, Preallocate: false })
+        {
+            throw Refusal.Invalid("an adopted file becomes a volume as is: it cannot have a parent, be a copy, or have space allocated.");
+        }
+        var (outside, path) = (request.Adopt!, term.Draft());
+        await term.Share.AdoptAsync(outside, path);
+        AdoptedFile? taken = null;
+        try
+        {
+            taken = new AdoptedFile(term, outside, path, term.Share.OpenFile(path, readOnly: false, term.Domain.SectorSize, 0));
+            await taken.CheckAsync(request.Format == "cow" ? VolumeFormat.Cow : VolumeFormat.Raw, request.VirtualSizeBytes);
+            return taken;
+        }
+        catch
+        {
+            taken?.file.Dispose();
+            await term.Share.RemoveAsync(path);
+            throw;
+        }
+    }
+
+    /// <summary>Gives it its place beside its text.</summary>
+    public async Task MoveAsync(string to)
+    {
+        await term.Share.MoveAsync(path, to);
+        path = to;
+        // Where a qcow2 ends is its own affair. It belongs to the domain's owner from here on.
+        await term.Share.ResizeAsync(to, isRaw ? DiskBytes : (await term.Share.LookAsync(to))!.SizeBytes);
+    }
+
+    /// <param name="volume">Where it is now.</param>
+    public Task ForgetAsync(string volume) => term.Share.ForgetAsync(outside, volume);
+
+    public async ValueTask DisposeAsync()
+    {
+        file.Dispose();
+        await term.Share.RemoveAsync(path);
+    }
+
+    async Task CheckAsync(VolumeFormat format, long wantedBytes)
+    {
+        if (!file.TryLock())
+        {
+            throw Refusal.Conflict($"cannot adopt {outside}: a program has it open. Stop that program.");
+        }
+        isRaw = format == VolumeFormat.Raw;
+        var size = (await term.Share.LookAsync(path))!.SizeBytes;
+        if (size == 0)
+        {
+            throw Refusal.Conflict($"cannot adopt {outside}: it is empty.");
+        }
+        var image = new VolumeImage(new SegmentTable([new VolumeSegment(file.Data, 0, file.Data.SizeBytes)], 0, 0));
+        DiskBytes = await SourceHeader.ReadAsync(image, isRaw ? DiskFormat.Raw : DiskFormat.Qcow2) switch
+        {
+            SourceCheck.Whole { Doubt: not null } => throw Refusal.Conflict(
+                $"cannot adopt {outside} as raw: it starts with the header of another image format. If it is such an image, "
+                    + "specify --format. If a guest wrote that header to a raw disk, copy it with 'spm volume import'."),
+            SourceCheck.Whole whole when !isRaw && whole.VirtualSizeBytes % CowSizes.CapacityGranularityBytes != 0 => throw Refusal.Conflict(
+                $"cannot adopt {outside}: its virtual size of {whole.VirtualSizeBytes} bytes is not a multiple of "
+                    + $"{CowSizes.CapacityGranularityBytes}. Enlarge it with 'qemu-img resize', or import it."),
+            SourceCheck.Whole whole => CowSizes.RoundCapacity(isRaw ? size : whole.VirtualSizeBytes),
+            SourceCheck.Refused refused => throw Refusal.Conflict($"cannot adopt {outside} as {(isRaw ? "raw" : "qcow2")}: {refused.Why}."),
+            _ => throw new InvalidOperationException("a closed set of checks"),
+        };
+        if (DiskBytes < wantedBytes)
+        {
+            throw Refusal.Conflict($"cannot adopt {outside}: its virtual size is {SizeText.Format(DiskBytes)}, "
+                + $"but {SizeText.Format(wantedBytes)} was requested. Omit the size, and resize the volume afterwards.");
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Single volumes that come, go and change their use below a running guest.</summary>
+sealed partial class FileActivator
+{
+    /// <summary>Activates a volume alone, for writing, whatever its mark says.</summary>
+    public Task OpenAsync(Guid volume) => AloneAsync(async () =>
+    {
+        RefuseWithoutHostId();
+        var there = new ActiveFile(await ReadAsync(volume), VolumeUser.Of(membership, volume, VolumeUse.Write));
+        if (!uses.TryHold(volume))
+        {
+            throw Refusal.Conflict($"volume {volume} is being changed on this node; try again when that is done.");
+        }
+        try
+        {
+            await RefuseUsedAsync(there.File, there.Entry, await uses.PutAsync(there.Entry));
+            active = active.Add(volume, there with { File = await ReadAsync(volume) });
+        }
+        catch
+        {
+            await RemoveAsync([there]);
+            throw;
+        }
+    });
+
+    public Task TurnAsync(Guid volume, LayerUse use) => AloneAsync(async () =>
+    {
+        var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
+        var entry = there.Entry with { Use = use == LayerUse.Below ? VolumeUse.Read : there.ReadOnly ? VolumeUse.Write : there.Entry.Use };
+        try
+        {
+            var others = await uses.PutAsync(entry);
+            if (there.ReadOnly && use != LayerUse.Below)
+            {
+                RefuseWithoutHostId();
+                await RefuseUsedAsync(there.File, entry, others);
+                if (use == LayerUse.Target && others is [var other, ..])
+                {
+                    throw Refusal.Conflict($"volume {volume} is active on host id {other.HostId}; deactivate it there first.");
+                }
+            }
+            var file = await ReadAsync(volume);
+            // Only now, when QEMU has switched: an NFS server may check the mode at every write.
+            await (use == LayerUse.Below ? protection.SetAsync([file]) : protection.LiftAsync(file));
+            active = active.SetItem(volume, new ActiveFile(file, entry) { IsBelow = use != LayerUse.Top });
+        }
+        catch
+        {
+            await uses.PutAsync(there.Entry);
+            throw;
+        }
+    });
+
+    /// <param name="formerChild">If given, it stays where it was activated by itself, or another active volume lies on it.</param>
+    public Task CloseAsync(Guid volume, Guid? formerChild) => AloneAsync(async () =>
+    {
+        var files = formerChild is not null ? await domain.Storage.VolumesAsync() : null;
+        if (Find(volume) is { } there && (files is null || there.IsBelow && !active.Keys.Any(other => other != formerChild && files.Find(other)?.Parent == volume)))
+        {
+            await RemoveAsync([there]);
+        }
+    });
+
+    async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.VolumesAsync()).File(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
+
+    async Task AloneAsync(Func<Task> change)
+    {
+        await changing.WaitAsync();
+        try
+        {
+            await change();
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+}

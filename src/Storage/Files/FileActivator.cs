@@ -1,0 +1,288 @@
+using System.Collections.Immutable;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A volume that programs of this host may open.</summary>
+sealed record ActiveFile(FileVolume File, VolumeUser Entry)
+{
+    public Guid Volume => File.Uuid;
+
+    public bool ReadOnly => Entry.Use == VolumeUse.Read;
+
+    public bool IsExclusive => Entry.Use == VolumeUse.Exclusive;
+
+    /// <summary>Only because a volume above it is.</summary>
+    public bool IsBelow { get; init; }
+
+    /// <summary>Found active when this node started, which may have died between two layers of a disk.</summary>
+    public bool IsRestored { get; init; }
+}
+
+/// <summary>Makes disks usable on this host: each volume of a chain gets an entry in <see cref="VolumeUses"/>, and the guest opens the files itself.</summary>
+/// <remarks>
+/// So guests outlive the node, and none waits for it. An entry keeps the SPM from changing a volume between its activation and the moment at which QEMU
+/// has the file open; from then on QEMU's locks do (F2), whatever becomes of the entry and of this host.
+/// </remarks>
+sealed partial class FileActivator(FileDomain domain, Membership membership, VolumeUses uses)
+{
+    readonly SemaphoreSlim changing = new(1);
+    readonly WriteProtection protection = new(domain.Share, membership);
+    ImmutableDictionary<Guid, ActiveFile> active = ImmutableDictionary<Guid, ActiveFile>.Empty;
+
+    public IEnumerable<ActiveFile> Active => active.Values;
+
+    public ActiveFile? Find(Guid volume) => active.GetValueOrDefault(volume);
+
+    /// <summary>Where programs of this host find it.</summary>
+    public string PathOf(FileVolume file) => $"{domain.Path}/{file.Path}";
+
+    public ActiveFile? FindByPath(string path) => active.Values.FirstOrDefault(there => PathOf(there.File) == path);
+
+    /// <returns>The volume and all below it, it first.</returns>
+    public async Task<IReadOnlyList<ActiveFile>> ActivateAsync(string reference, bool readOnly, bool exclusive)
+    {
+        if (readOnly && exclusive)
+        {
+            throw Refusal.Invalid("a volume can be exclusive only when it is activated for writing. Leave out --exclusive or --read-only.");
+        }
+        await changing.WaitAsync();
+        try
+        {
+            RefuseWithoutHostId();
+            var before = await domain.Storage.VolumesAsync();
+            var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.All);
+            var use = readOnly ? VolumeUse.Read : exclusive ? VolumeUse.Exclusive : VolumeUse.Write;
+            if (Find(volume.Uuid) is { IsBelow: false } there && there.Entry.Use != use)
+            {
+                throw Refusal.Conflict($"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
+            }
+            AdoptOrphans(before, volume.Uuid);
+            return await ActivateAsync(ChainOf(before, volume.Name), use);
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>From the base up, so that whoever wants to merge or delete a layer sees our entries; what they stand for is read again behind them.</summary>
+    async Task<IReadOnlyList<ActiveFile>> ActivateAsync(IReadOnlyList<FileVolume> chain, VolumeUse use)
+    {
+        var added = new List<ActiveFile>();
+        try
+        {
+            foreach (var layer in chain.Reverse().Where(layer => Find(layer.Uuid) is null))
+            {
+                var isLeaf = layer == chain[0];
+                if (!uses.TryHold(layer.Uuid))
+                {
+                    throw Refusal.Conflict($"volume {layer.Info.Name} is being changed on this node; try again when that is done.");
+                }
+                var entry = VolumeUser.Of(membership, layer.Uuid, isLeaf ? use : VolumeUse.Read);
+                added.Add(new ActiveFile(layer, entry) { IsBelow = !isLeaf });
+                await RefuseUsedAsync(layer, entry, await uses.PutAsync(entry));
+            }
+            var now = await domain.Storage.VolumesAsync();
+            GuestDisk.Usable(now.Find(chain[0].Info.Name), use == VolumeUse.Read, now.All);
+            var settled = ChainOf(now, chain[0].Info.Name);
+            if (!settled.Select(layer => layer.Uuid).SequenceEqual(chain.Select(layer => layer.Uuid)))
+            {
+                throw Refusal.Conflict($"the chain of volume {chain[0].Info.Name} changed while it was being activated; try again.");
+            }
+            foreach (var layer in settled)
+            {
+                if (await ShareCheck.HeaderFaultAsync(domain.Storage, layer, layer.Info) is { } fault)
+                {
+                    throw Refusal.Conflict($"volume {layer.Info.Name} cannot be used: {fault}.");
+                }
+            }
+            await ForeignOverlay.RefuseAsync(domain.Storage, settled[0]);
+            await protection.SetAsync(settled.Skip(1));
+            await (use == VolumeUse.Read ? Task.CompletedTask : protection.LiftAsync(settled[0]));
+            // R12: read again, since the storage may have kept us waiting past the deadline.
+            RefuseWithoutHostId();
+            active = active.AddRange(added.Select(there => KeyValuePair.Create(there.Volume, there)));
+            if (Find(chain[0].Uuid) is { } asked)
+            {
+                active = active.SetItem(asked.Volume, asked with { IsBelow = false, IsRestored = false });
+            }
+            return [.. settled.Select(layer => Find(layer.Uuid)! with { File = layer })];
+        }
+        catch
+        {
+            await RemoveAsync(added);
+            throw;
+        }
+    }
+
+    /// <param name="force">Also while a program has it open: that one keeps it, and its locks.</param>
+    public async Task DeactivateAsync(Guid volume, bool force, Func<string> users)
+    {
+        await changing.WaitAsync();
+        try
+        {
+            var there = Find(volume);
+            if (there is null && !active.Values.Any(other => other is { IsRestored: true, ReadOnly: true }))
+            {
+                return;
+            }
+            var files = await domain.Storage.VolumesAsync();
+            AdoptOrphans(files, volume);
+            var chains = active.Values.Where(other => !other.IsBelow && other.Volume != volume && files.Find(other.Volume) is not null)
+                .Select(other => (Top: other, Layers: ChainOrSelf(files, other.Volume))).ToList();
+            if (chains.FirstOrDefault(chain => chain.Layers.Contains(volume)) is { Top: { } user })
+            {
+                if (there is { ReadOnly: true, IsBelow: false })
+                {
+                    // It was activated by itself, too: from now on it is active only for the disk above it.
+                    active = active.SetItem(volume, there with { IsBelow = true });
+                    return;
+                }
+                throw Refusal.Conflict($"volume {volume} is a parent of {user.Volume}, which is active here; deactivate that one first.");
+            }
+            if (!force && there is { ReadOnly: false } && domain.Storage.IsOpen(there.File)
+                && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))
+            {
+                throw Refusal.Conflict(
+                    $"volume {volume}{(there.File.Info.Alias is { } alias ? $" ('{alias}')" : "")} is in use by {users()}. "
+                        + "Stop that first. With --force it is marked as deactivated, but the program keeps the file open and locked.");
+            }
+            var needed = chains.SelectMany(chain => chain.Layers).ToHashSet();
+            var below = ChainOrSelf(files, volume).Where(layer => layer != volume && !needed.Contains(layer)).Select(Find).OfType<ActiveFile>().Where(layer => layer.IsBelow);
+            // Of a disk that was not active, only what is idle: a guest may have gone on in its parent after a merge.
+            await RemoveAsync(
+                there is null ? [.. below.Where(layer => layer.ReadOnly && !domain.Storage.IsOpen(layer.File))] : [there, .. below]);
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>What the entries of this host say, and nothing else: they outlive the node, and a person may have removed them (R11).</summary>
+    /// <returns>What an earlier start of this machine had active, for people.</returns>
+    public async Task<IReadOnlyList<string>> FollowAsync()
+    {
+        await changing.WaitAsync();
+        try
+        {
+            var own = (await uses.AllAsync()).Where(user => user.HostId == membership.Identity.HostId && user.Use != VolumeUse.Work).ToList();
+            var machine = VolumeUser.OwnerOf(membership.Identity.MapOwner);
+            foreach (var gone in active.Values.Where(there => !own.Exists(user => user.Volume == there.Volume)))
+            {
+                Forget(gone);
+            }
+            var found = own.Where(user => user.Owner == machine && Find(user.Volume) is null).ToList();
+            if (found.Count > 0)
+            {
+                var files = await domain.Storage.VolumesAsync();
+                var known = found.Select(user => (User: user, File: files.File(user.Volume))).Where(one => one.File is not null && uses.TryHold(one.User.Volume)).ToList();
+                var under = known.SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
+                active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User)
+                {
+                    IsBelow = under.Contains(one.User.Volume), IsRestored = true,
+                })));
+            }
+            if (!membership.IsValid)
+            {
+                return [];
+            }
+            // Guests of an earlier start are gone, and those of a machine that had this host id have their locks.
+            var former = own.Where(user => user.Owner != machine).ToList();
+            foreach (var entry in former)
+            {
+                await uses.RemoveAsync(entry);
+            }
+            foreach (var there in active.Values.Where(there => there.Entry.Generation != membership.Generation))
+            {
+                var renewed = there.Entry with { Generation = membership.Generation };
+                await uses.PutAsync(renewed);
+                active = active.SetItem(there.Volume, there with { Entry = renewed });
+            }
+            return former.Count == 0 ? [] : [$"{former.Count} volumes were active here before this host rebooted; "
+                + "they are no longer active"];
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>What the files take by now, for people.</summary>
+    public async Task MeasureAsync()
+    {
+        foreach (var there in active.Values)
+        {
+            if (await domain.Share.LookAsync(there.File.Path) is { } now && Find(there.Volume) is { } still)
+            {
+                ImmutableInterlocked.TryUpdate(ref active, still.Volume, still with { File = still.File with { Info = still.File.Info with { AllocatedBytes = now.AllocatedBytes } } }, still);
+            }
+        }
+    }
+
+    /// <summary>Repeating the interrupted command completes it. A parent that a program has open was activated for that one.</summary>
+    void AdoptOrphans(FileTable files, Guid disk)
+    {
+        foreach (var layer in ChainOrSelf(files, disk).Skip(1).Select(Find))
+        {
+            if (layer is { IsRestored: true, ReadOnly: true, IsBelow: false } && !domain.Storage.IsOpen(layer.File))
+            {
+                active = active.SetItem(layer.Volume, layer with { IsBelow = true });
+            }
+        }
+    }
+
+    async Task RemoveAsync(IReadOnlyList<ActiveFile> gone)
+    {
+        foreach (var there in gone)
+        {
+            await uses.RemoveAsync(there.Entry);
+            Forget(there);
+        }
+    }
+
+    void Forget(ActiveFile there)
+    {
+        active = active.Remove(there.Volume);
+        uses.Release(there.Volume);
+    }
+
+    void RefuseWithoutHostId()
+    {
+        if (!membership.IsValid)
+        {
+            // R12: without a host id nothing new is activated; what is active goes on.
+            throw Refusal.Unavailable("this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
+        }
+    }
+
+    /// <summary>A host that lives is believed. Of one that is gone the locks on the file tell.</summary>
+    async Task RefuseUsedAsync(FileVolume volume, VolumeUser mine, IReadOnlyList<VolumeUser> others)
+    {
+        foreach (var other in others.Where(other => other.Use == VolumeUse.Work || other.Use == VolumeUse.Exclusive || (mine.Use != VolumeUse.Read && other.Use != VolumeUse.Read)))
+        {
+            var isAlive = membership.Keeper?.Hosts.Find(other.HostId) is not { } host || (host.Generation == other.Generation && host.State is HostState.Live or HostState.Unknown or HostState.Unreadable);
+            if (isAlive || domain.Storage.IsOpen(volume))
+            {
+                var name = KnownHost.Call(other.HostId, (await membership.ReadRecordAsync(other.HostId))?.Name);
+                throw Refusal.Conflict(other.Use == VolumeUse.Work
+                    ? $"volume {volume.Info.Name} is being changed by {name}; try again when that is done."
+                    : isAlive ? $"volume {volume.Info.Name} is active for writing on {name}; deactivate it there first."
+                    : $"volume {volume.Info.Name} was active on {name}, and its file is still open there. Once that host is down, "
+                        + "the server releases the file within its lease time, usually 90 s.");
+            }
+        }
+    }
+
+    static IReadOnlyList<FileVolume> ChainOf(FileTable files, string name) => [.. GuestDisk.Chain(files.Find(name), files.Find).Select(info => files.File(info.Uuid)!)];
+
+    /// <summary>Of one whose chain is broken, or that is gone, it alone.</summary>
+    static IReadOnlyList<Guid> ChainOrSelf(FileTable files, Guid volume) =>
+        files.Find(volume) is { } info && ImageChain.Of(info, files.Find) is ImageChain.Whole whole ? [.. whole.Volumes.Select(layer => layer.Uuid)] : [volume];
+}

@@ -1,0 +1,235 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Creates a volume: made whole in the workshop, then seen by one rename (F1).</summary>
+/// <remarks><code>
+/// a disk of its own             spm.d/EPOCH/n, a folder with all of it   ▶  images/IMAGE
+/// a volume more of an image     VOLUME, VOLUME.lease                     ▶  images/IMAGE     nobody's without a text
+///                               VOLUME.meta                              ▶  images/IMAGE     this is the step
+/// </code>A crash before it leaves what the next SPM removes: the workshop, and files without a text that the journal names.</remarks>
+sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IChoice choice, TimeProvider clock)
+{
+    readonly HashSet<Guid> underWay = [];
+
+    /// <param name="outside">What it is filled from, if that comes from outside the pool.</param>
+    /// <param name="stop">Takes it back, as long as it is not seen.</param>
+    /// <param name="amend">As in <see cref="OvirtSpm.VolumeOps.Live.CreateMarked"/>.</param>
+    public async Task<VolumeInfo> CreateAsync(
+        CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
+        Func<VolumeSlot, VolumeSlot>? amend = null)
+    {
+        if (request.Adopt is { } path && Guid.TryParse(request.Volume, out var known) && term.Volumes.File(known) is { HasText: true } before)
+        {
+            // Asked again: only the file's other name may be left.
+            await term.Share.ForgetAsync(path, before.Path);
+            return term.Volumes.Find(known)!;
+        }
+        await using var taken = request.Adopt is null ? null : await AdoptedFile.TakeAsync(term, request);
+        request = taken is null ? request : request with { VirtualSizeBytes = taken.DiskBytes };
+        (var origin, request) = outside is null ? ImageOrigin.Of(request, work, isKept: amend is not null) : (outside, ImageOrigin.Filled(request, outside));
+        var wanted = VolumeSpec.From(request, term.Domain.Uuid, CowSizes.CapacityGranularityBytes, choice) with { Amend = amend };
+        if (origin is ImageOrigin.On { Parent: var below })
+        {
+            wanted = wanted with { Parent = below.Uuid, Sequence = below.Slot!.Sequence + 1 };
+        }
+        lock (underWay)
+        {
+            if (!underWay.Add(wanted.Uuid))
+            {
+                throw Refusal.Conflict($"volume {wanted.Uuid} is being created right now; try again in a moment.");
+            }
+        }
+        try
+        {
+            return AlreadyThere(wanted, isCopy: outside is null) ?? await CreateAsync(wanted, origin, taken, request.Preallocate, id, progress ?? new Progress<double>(), stop);
+        }
+        finally
+        {
+            lock (underWay)
+            {
+                underWay.Remove(wanted.Uuid);
+            }
+        }
+    }
+
+    public async Task<VolumeInfo> ReceiveAsync(ImageOrigin.Arrival arrival, CancellationToken stop)
+    {
+        var slot = arrival.Volume.Slot;
+        var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
+        // Whoever moves it has locked its uuid.
+        return term.Volumes.File(wanted.Uuid) is null ? await CreateAsync(wanted, arrival, null, isWhole: false, null, new Progress<double>(), stop)
+            : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed.");
+    }
+
+    /// <summary>What arrives keeps all that is said of it; ILLEGAL is how oVirt says that it is not to be used yet.</summary>
+    VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin, bool isWhole) => origin is ImageOrigin.Arrival { Volume.Slot: var there, From: var from }
+        ? (there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }).WithMovedFrom(from)
+        : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow()) with { Allocation = isWhole ? VolumeAllocation.Preallocated : VolumeAllocation.Sparse };
+
+    /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
+    VolumeInfo? AlreadyThere(VolumeSpec wanted, bool isCopy)
+    {
+        if (term.Volumes.Find(wanted.Uuid) is not { } there)
+        {
+            return null;
+        }
+        if (term.Volumes.File(wanted.Uuid) is { HasText: false })
+        {
+            throw Refusal.Conflict($"cannot create volume {wanted.Uuid}: a file of that name exists without metadata. "
+                + "Restore its metadata, delete the file with 'spm volume delete', or choose another uuid.");
+        }
+        return wanted.Accept(there, isCopy);
+    }
+
+    async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool isWhole, RequestId? id, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var kept = await origin.KeepAsync(work);
+        origin.Recheck(work);
+        if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })
+        {
+            ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
+        }
+        var (rules, what) = (new FileSpaceRules(term), $"volume {wanted.Name} was not created");
+        using var promised = rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what);
+        await rules.RefuseFullAsync(isWhole ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
+        await SpaceReserve.AdjustAsync(term.Share);
+        var operation = await term.BeginAsync(OperationKind.Create, id, wanted.Uuid, toBytes: wanted.CapacityBytes);
+        var (outcome, draft) = (OperationOutcome.Undone, term.Draft());
+        try
+        {
+            await term.Share.MakeFolderAsync(draft);
+            await MakeAsync(draft, wanted, origin, taken, isWhole, progress, stop);
+            stop.ThrowIfCancellationRequested();
+            await PublishAsync(draft, wanted, origin, what);
+            outcome = OperationOutcome.Done;
+            await (taken?.ForgetAsync(term.Volumes.File(wanted.Uuid)!.Path) ?? Task.CompletedTask);
+            return term.Volumes.Find(wanted.Uuid)!;
+        }
+        finally
+        {
+            if (outcome == OperationOutcome.Done || term.Fence.MayWrite())
+            {
+                work.End(operation, outcome);
+            }
+            work.Leave(operation);
+            await TidyAsync(draft, outcome == OperationOutcome.Done ? null : origin);
+        }
+    }
+
+    /// <summary>Its three files, and nothing that anybody looks at.</summary>
+    async Task MakeAsync(string draft, VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool isWhole, IProgress<double> progress, CancellationToken stop)
+    {
+        if (VolumeText.TryWrite(SlotOf(wanted, origin, isWhole), out var text) is var error && error != SlotError.None)
+        {
+            throw Refusal.Invalid($"the metadata of volume {wanted.Name} cannot be written: {Explanation.Of(error, "")}.");
+        }
+        var (data, lease) = ($"{draft}/{wanted.Name}", $"{draft}/{wanted.Name}{FileCatalogue.LeaseSuffix}");
+        if (taken is not null)
+        {
+            await taken.MoveAsync(data);
+        }
+        else
+        {
+            // An image that has its space writes into it from the front.
+            await term.Share.MakeFileAsync(data, wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : isWhole ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : 0, isWhole);
+            await new FileFilling(work, imager).FillAsync(wanted, data, origin, progress, stop);
+        }
+        await term.Share.WriteAsync(lease, ResourceFormat.FreeLeader(term.Domain.Geometry, term.Domain.Lockspace, wanted.Name, 0));
+        await term.Share.ResizeAsync(lease, term.Domain.Geometry.AlignBytes);
+        await term.Share.WriteAsync(data + VolumeText.Suffix, text);
+    }
+
+    async Task PublishAsync(string draft, VolumeSpec wanted, ImageOrigin origin, string what)
+    {
+        var (image, parent) = (wanted.Image.ToString(), (origin as ImageOrigin.On)?.Parent);
+        if (parent is { Slot.Role: VolumeRole.Leaf })
+        {
+            // Before the child is one: whoever reads texts only, as oVirt does, never sees a leaf that has children.
+            await work.WriteSlotAsync(parent, below => below with { Role = VolumeRole.Internal });
+        }
+        var template = parent is { Slot.Role: VolumeRole.Shared } ? term.Volumes.File(parent.Uuid) : null;
+        if (template is not null)
+        {
+            // QEMU, and oVirt, look for the volume below in the folder of the one above.
+            foreach (var suffix in (string[])["", VolumeText.Suffix, FileCatalogue.LeaseSuffix])
+            {
+                await term.Share.LinkAsync(template.Path + suffix, $"{draft}/{template.Info.Name}{suffix}");
+            }
+        }
+        using var alone = await term.AloneInFoldersAsync();
+        if (await term.Share.LookAsync($"{DomainFiles.Images}/{image}") is null)
+        {
+            await term.MoveAsync(draft, $"{DomainFiles.Images}/{image}", what);
+        }
+        else
+        {
+            await AddAsync(draft, image, wanted.Name, what);
+        }
+        try
+        {
+            await work.ReadFolderAsync(image);
+        }
+        catch (IOException failed)
+        {
+            // A parent that is not known to have a child would be written.
+            throw term.Unsure(what, failed);
+        }
+    }
+
+    /// <summary>The text last: with it the volume is there.</summary>
+    async Task AddAsync(string draft, string image, string name, string what)
+    {
+        var added = new Stack<string>();
+        try
+        {
+            foreach (var suffix in (string[])["", FileCatalogue.LeaseSuffix, VolumeText.Suffix])
+            {
+                await term.MoveAsync($"{draft}/{name}{suffix}", FileVolume.PathIn(image, name) + suffix, what);
+                added.Push(suffix);
+            }
+        }
+        catch (Refusal) when (term.Fence.MayWrite())
+        {
+            while (added.TryPop(out var suffix))
+            {
+                await term.MoveAsync(FileVolume.PathIn(image, name) + suffix, $"{draft}/{name}{suffix}", what);
+            }
+            throw;
+        }
+    }
+
+    /// <returns>What will be written; 0 where only the guest knows.</returns>
+    async Task<long> MeasureAsync(ImageOrigin origin, VolumeFormat format, CancellationToken stop) => origin switch
+    {
+        ImageOrigin.CopyOf { Chain: var chain } => await imager.Content.MeasureAsync([.. chain.Select(work.Layer)], VolumeFormat.Cow, stop),
+        ImageOrigin.FileOf { Source: { Format: DiskFormat.Qcow2 or DiskFormat.Vmdk } file } => await imager.Transfer.MeasureAsync(file, format == VolumeFormat.Raw ? VolumeFormat.Cow : format, stop),
+        _ => 0,
+    };
+
+    /// <param name="taken">Of one that did not come about; null of one that did.</param>
+    async Task TidyAsync(string draft, ImageOrigin? taken)
+    {
+        try
+        {
+            await term.Share.RemoveAsync(draft);
+            if (taken is ImageOrigin.On { Parent: var parent } && term.Fence.MayWrite())
+            {
+                await new ImageLabels(work).ChildLeftAsync(parent.Uuid);
+            }
+        }
+        catch (Exception later) when (later is IOException or Refusal)
+        {
+            // The next SPM removes the workshop, and tidies parents.
+        }
+    }
+}

@@ -1,0 +1,232 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.OnDisk;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A domain on files that may be led and served: version 5, with records of ours.</summary>
+/// <remarks>
+/// F3: this host has a lock on each file of leases and records, held by the very description that writes it. An NFS server that does not hear of
+/// a host for its lease time takes the locks away and refuses what that host sends later. Some servers wait with it until another host wants such a
+/// lock: so an SPM has one that its successor has to get before it reads anything. So there is no late write, and no watchdog is needed.
+/// </remarks>
+sealed class FileDomain : IControlArea
+{
+    /// <summary>Behind the end of every file: there each host locks a byte that stands for it.</summary>
+    const long Presence = 1L << 40;
+
+    readonly IControlDevice ids, leases, named, spm;
+
+    ulong idsInode;
+
+    FileDomain(FileStorage storage, IControlDevice ids, IControlDevice leases, IControlDevice named, IControlDevice spm)
+    {
+        (Storage, this.ids, this.leases, this.named, this.spm) = (storage, ids, leases, named, spm);
+        (Ids, Leases, ExternalLeases, Spm) = (Whole(ids), Whole(leases), Whole(named), Whole(spm));
+        Geometry = LeaseGeometry.For(ids.SectorSize, (int)DomainLimits.AlignmentBytes);
+        Timing = TimingOf(storage.Settings!);
+    }
+
+    public FileStorage Storage { get; }
+
+    public IShare Share => Storage.Share;
+
+    public string Path => Share.Path;
+
+    public Guid Uuid => Storage.Uuid;
+
+    public string Lockspace => Uuid.ToString();
+
+    public LeaseGeometry Geometry { get; }
+
+    public LeaseTiming Timing { get; }
+
+    public ILeaseArea Ids { get; }
+
+    public ILeaseArea Leases { get; }
+
+    public ILeaseArea ExternalLeases { get; }
+
+    public ILeaseArea Spm { get; }
+
+    public Superblock Superblock => Reading.Superblock;
+
+    public SuperblockReading Reading { get; private set; }
+
+    public SpmLayout Layout => Superblock.Layout;
+
+    public int SectorSize => ids.SectorSize;
+
+    public bool RefusesLateWrites => true;
+
+    public JournalPlace Journal => new(spm.Metadata, 0, new JournalGeometry(Layout.Journal, SectorSize), Superblock.Pool);
+
+    /// <exception cref="Refusal">No domain of ours is there, or what is there cannot be believed.</exception>
+    public static async Task<FileDomain> OpenAsync(IShare share, bool readOnly = false)
+    {
+        var storage = await FileStorage.OpenAsync(share);
+        if (storage.Description.Version != DomainLimits.Version)
+        {
+            throw Refusal.Conflict(
+                $"{share.Path}: domain {storage.Uuid} has version {storage.Description.Version}: it can be read ('spm domain info', "
+                    + $"'spm volume list') but not changed. Upgrade it to version {DomainLimits.Version} in oVirt, "
+                    + "then adopt it with 'spm domain adopt'.");
+        }
+        if (storage.Settings is null)
+        {
+            throw Refusal.Conflict(
+                $"{share.Path}: domain {storage.Uuid} has no {DomainFiles.Settings}: it was created by oVirt and is not adopted yet. "
+                    + $"It can be read; 'spm domain adopt --domain {share.Path}' shows what must be added before it can be served.");
+        }
+        if (!readOnly)
+        {
+            RefuseUnshared(share, storage.Description);
+        }
+        var opened = new List<IControlDevice>();
+        try
+        {
+            foreach (var file in (string[])[DomainFiles.Ids, DomainFiles.Leases, DomainFiles.ExternalLeases, DomainFiles.Spm])
+            {
+                opened.Add(share.OpenRecords(file, readOnly, storage.Description.BlockSize));
+            }
+            var domain = new FileDomain(storage, opened[0], opened[1], opened[2], opened[3]);
+            domain.Reading = await SuperblockReading.ReadAsync(domain.Spm, domain.Uuid, share.Path);
+            domain.idsInode = (await share.LookAsync(DomainFiles.Ids))?.Inode ?? 0;
+            return domain;
+        }
+        catch
+        {
+            opened.ForEach(file => file.Dispose());
+            throw;
+        }
+    }
+
+    /// <summary>F2, F3: without locks that reach the server nothing keeps a host that was cut off from writing later.</summary>
+    /// <exception cref="Refusal">Its locks are this host's alone.</exception>
+    public static void RefuseUnshared(IShare share, DomainMetadata domain)
+    {
+        // LOCALFS is of one host, whatever it lies on: so it was made, or so oVirt has it.
+        if (domain.Type != "LOCALFS" && share.WhyNotShared is { } why)
+        {
+            throw Refusal.Conflict(
+                $"cannot use {share.Path}: {why}: two hosts could write to the same disk. Mount it with NFS 4 and without 'nolock'.");
+        }
+    }
+
+    public static LeaseTiming TimingOf(PoolSettings settings) =>
+        new(TimeSpan.FromSeconds(settings.Pool.IoTimeoutSeconds), TimeSpan.FromSeconds(settings.Pool.WatchdogTimeoutSeconds));
+
+    public ILeaseArea Aside(Region part) => spm.Aside(part.OffsetBytes, part.SizeBytes);
+
+    public bool TryLockHostId(int hostId)
+    {
+        if (!ids.TryLock(Geometry.HostIdOffset(hostId), SectorSize))
+        {
+            return false;
+        }
+        foreach (var (file, index) in Others.Select((file, index) => (file, index)))
+        {
+            if (!file.TryLock(Presence + hostId, 1))
+            {
+                Others.Take(index).ToList().ForEach(locked => locked.Unlock(Presence + hostId, 1));
+                ids.Unlock(Geometry.HostIdOffset(hostId), SectorSize);
+                return false;
+            }
+        }
+        return true;
+    }
+
+    public void UnlockHostId(int hostId)
+    {
+        foreach (var file in Others)
+        {
+            file.Unlock(Presence + hostId, 1);
+        }
+        ids.Unlock(Geometry.HostIdOffset(hostId), SectorSize);
+    }
+
+    /// <summary>F3: of the SPM, for as long as its term lasts.</summary>
+    /// <returns>False: a former SPM may still write.</returns>
+    public bool TryLockTerm()
+    {
+        foreach (var (file, index) in Others.Select((file, index) => (file, index)))
+        {
+            if (!file.TryLock(Presence, 1))
+            {
+                Others.Take(index).ToList().ForEach(locked => locked.Unlock(Presence, 1));
+                return false;
+            }
+        }
+        return true;
+    }
+
+    public void UnlockTerm()
+    {
+        foreach (var file in Others)
+        {
+            file.Unlock(Presence, 1);
+        }
+    }
+
+    public ByteRange HeirsOf(int hostId) => new(spm.Path, Layout.HostRecordOffsetBytes(hostId, 0), SectorSize);
+
+    public bool HasNoHeirs(int hostId)
+    {
+        var (_, offset, length) = HeirsOf(hostId);
+        var free = spm.TryLock(offset, length);
+        if (free)
+        {
+            spm.Unlock(offset, length);
+        }
+        return free;
+    }
+
+    public Task WhenControlWritesReturnedAsync() => Task.WhenAll(All.Select(file => file.WhenControlWritesReturnedAsync()));
+
+    public Task WhenAllWritesReturnedAsync() => Task.WhenAll(All.Select(file => file.WhenAllWritesReturnedAsync()));
+
+    public async Task<LeaseTiming?> ReadTimingAsync() => await FileStorage.SettingsAsync(Share) is { } now ? TimingOf(now)
+        : throw Refusal.Unavailable($"{Path}: cannot acquire a host id because {DomainFiles.Settings} is missing: the domain was released, "
+            + "or the share is no longer mounted.");
+
+    /// <summary>R23: does what this process has open still count?</summary>
+    /// <returns>Why not, for people.</returns>
+    /// <exception cref="IOException">The server does not answer.</exception>
+    public async Task<string?> LookForMoveAsync()
+    {
+        var sector = new byte[SectorSize];
+        try
+        {
+            await Ids.ReadAsync(0, sector);
+        }
+        catch (IOException failed)
+        {
+            // F3: whoever opens the file anew can read it, and this process can not.
+            using var again = Share.OpenRecords(DomainFiles.Ids, readOnly: true, SectorSize);
+            await again.Window(0, SectorSize).ReadAsync(0, sector);
+            return $"the server has dropped this host's locks, because the host was out of contact for too long ({failed.Message})";
+        }
+        return await Share.LookAsync(DomainFiles.Ids) is { } now && now.Inode == idsInode ? null
+            : $"{DomainFiles.Ids} is missing or was replaced: the domain was released or copied, or the share is no longer mounted";
+    }
+
+    public void Dispose()
+    {
+        foreach (var file in All)
+        {
+            file.Dispose();
+        }
+        Share.Dispose();
+    }
+
+    IControlDevice[] Others => [leases, named, spm];
+
+    IControlDevice[] All => [ids, .. Others];
+
+    static ILeaseArea Whole(IControlDevice file) => file.Window(0, file.SizeBytes);
+}

@@ -1,0 +1,116 @@
+using System.Text;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.OnDisk;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>What a new domain on files is to be.</summary>
+/// <param name="Type">NFS, POSIXFS or LOCALFS: what the directory is on.</param>
+/// <param name="Source">What is mounted there, for people and oVirt.</param>
+sealed record FileDomainOptions(Guid Domain, string Description = "", int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 0, int SectorSize = 512, string Type = "LOCALFS", string Source = "");
+
+/// <summary>Makes a domain in a directory that others may use, too: everything of it is below one folder, which appears when it is whole.</summary>
+/// <param name="parent">The directory that gets the domain.</param>
+sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice)
+{
+    const long MailboxBytes = 16L << 20;
+
+    /// <returns>The domain's folder.</returns>
+    /// <exception cref="Refusal">A value makes no sense, or a domain is there.</exception>
+    public async Task<string> CreateAsync(FileDomainOptions options)
+    {
+        var description = Describe(options);
+        if (description.Problem() is { } problem)
+        {
+            throw Refusal.Invalid($"cannot create the domain: {problem}.");
+        }
+        CheckTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds);
+        FileDomain.RefuseUnshared(parent, description);
+        await RefuseTakenAsync(options.Domain);
+        var (folder, draft) = (options.Domain.ToString(), $".spm-new-{options.Domain}");
+        await parent.RemoveAsync(draft); // of one that was interrupted
+        try
+        {
+            foreach (var made in (string[])["", "/" + DomainFiles.Folder, "/" + DomainFiles.Images, "/" + DomainFiles.Workshops, "/" + DomainFiles.Uses])
+            {
+                await parent.MakeFolderAsync(draft + made);
+            }
+            await parent.MakeFileAsync($"{draft}/{DomainFiles.Inbox}", MailboxBytes);
+            await parent.MakeFileAsync($"{draft}/{DomainFiles.Outbox}", MailboxBytes);
+            await FormatAsync(draft, options);
+            await parent.WriteAsync($"{draft}/{DomainFiles.Settings}", SettingsOf(options).ToBytes());
+            await parent.WriteAsync($"{draft}/{DomainFiles.Metadata}", Encoding.UTF8.GetBytes(description.ToLines()));
+            return await parent.MoveAsync(draft, folder) == MoveOutcome.Done ? folder
+                : throw Refusal.Conflict($"{parent.Path}: directory {folder} has appeared in the meantime. Nothing was created.");
+        }
+        catch
+        {
+            await parent.RemoveAsync(draft);
+            throw;
+        }
+    }
+
+    /// <exception cref="Refusal">No lease can be held with them.</exception>
+    public static void CheckTimeouts(int ioSeconds, int watchdogSeconds)
+    {
+        if (ioSeconds is < 1 or > 255 || watchdogSeconds is < 0 or > 3600)
+        {
+            throw Refusal.Invalid(
+                "the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; 10 and 0 are typical for a file domain.");
+        }
+    }
+
+    /// <summary>What a domain of ours has beside oVirt's files.</summary>
+    public static PoolSettings SettingsOf(FileDomainOptions options) => new(
+        new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false), SpaceTags.Default);
+
+    async Task FormatAsync(string draft, FileDomainOptions options)
+    {
+        var geometry = LeaseGeometry.For(options.SectorSize, (int)DomainLimits.AlignmentBytes);
+        var areas = new List<IControlDevice>();
+        try
+        {
+            foreach (var (file, bytes) in DomainFiles.OfLeases(geometry).Append((DomainFiles.Spm, SpmLayout.VolumeBytes)))
+            {
+                await parent.MakeFileAsync($"{draft}/{file}", bytes);
+                areas.Add(parent.OpenRecords($"{draft}/{file}", readOnly: false, options.SectorSize));
+            }
+            ILeaseArea Whole(int index) => areas[index].Window(0, areas[index].SizeBytes);
+            await new NewGround(Whole(0), Whole(1), Whole(2), Whole(3), options.Domain, RandomIdentity.Guid(choice)).FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
+        }
+        finally
+        {
+            areas.ForEach(area => area.Dispose());
+        }
+    }
+
+    /// <summary>Two domains of one uuid, or one inside another, would be taken for each other.</summary>
+    async Task RefuseTakenAsync(Guid domain)
+    {
+        if (await parent.LookAsync(DomainFiles.Metadata) is not null)
+        {
+            throw Refusal.Conflict($"{parent.Path} is a domain itself. Specify the directory that will contain the new one; "
+                + "a directory can hold several domains.");
+        }
+        if (await parent.LookAsync(domain.ToString()) is not null)
+        {
+            throw Refusal.Conflict($"{parent.Path}/{domain} already exists. Nothing was changed; specify another --uuid.");
+        }
+    }
+
+    static DomainMetadata Describe(FileDomainOptions options) => new()
+    {
+        Domain = options.Domain,
+        Type = options.Type,
+        Description = options.Description,
+        VolumeGroupUuid = "",
+        BlockSize = options.SectorSize,
+        IoOperationTimeoutSeconds = options.IoTimeoutSeconds,
+        Others = [new("REMOTE_PATH", options.Source)],
+    };
+}

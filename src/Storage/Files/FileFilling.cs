@@ -1,0 +1,65 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Writes what a new volume begins with into its file, which nobody else knows yet.</summary>
+sealed class FileFilling(FileWork work, IVolumeImager imager)
+{
+    /// <param name="path">Of a file that is there: empty, or of a raw volume's size.</param>
+    public async Task FillAsync(VolumeSpec wanted, string path, ImageOrigin origin, IProgress<double> progress, CancellationToken stop)
+    {
+        if (origin is ImageOrigin.Nothing && wanted.Format == VolumeFormat.Raw)
+        {
+            return; // it reads as zeros
+        }
+        if (origin is ImageOrigin.Arrival arrival)
+        {
+            await ReceiveAsync(wanted, path, arrival, stop);
+            return;
+        }
+        var bytes = wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : FileSpace.MostBytes(wanted.CapacityBytes);
+        using var open = work.Space.OpenNew(wanted.Name, path, bytes);
+        var target = new ImageLayer(wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On);
+        if (wanted.Format == VolumeFormat.Cow)
+        {
+            var parent = origin is ImageOrigin.On { Parent: var below } ? new ParentName(below.Name, below.Slot!.Format) : null;
+            await imager.CreateCowAsync(wanted.Name, target.Segments, wanted.CapacityBytes, work.MayWrite, parent);
+        }
+        switch (origin)
+        {
+            case ImageOrigin.CopyOf { Chain: var chain }:
+                await imager.Content.CopyAsync([.. chain.Select(work.Layer)], target, null, work.MayWrite, progress, stop);
+                break;
+            case ImageOrigin.FileOf { Source: var file }:
+                await imager.Transfer.ImportAsync(file, target, null, work.MayWrite, progress, stop);
+                break;
+            case ImageOrigin.Sent { Upload: var upload }:
+                await using (var disk = await imager.Transfer.OpenAsync(target, null, work.MayWrite, stop))
+                {
+                    await upload.RunAsync(disk, work.MayWrite, progress, stop);
+                }
+                break;
+        }
+        // qemu-img convert does not flush, and the rename that follows must not be there before the content is.
+        await work.Space.FlushAsync(wanted.Name);
+    }
+
+    /// <summary>Byte for byte; what a volume group had behind the end of the image stays there.</summary>
+    async Task ReceiveAsync(VolumeSpec wanted, string path, ImageOrigin.Arrival arrival, CancellationToken stop)
+    {
+        var bytes = arrival.Volume.AllocatedBytes;
+        using var open = work.Space.OpenNew(wanted.Name, path, bytes);
+        SegmentReply[] segments = [FileSpace.Whole(wanted.Name, bytes)];
+        await arrival.Fill(segments, stop);
+        var image = new ImageLayer(wanted.Name, wanted.Format, bytes, segments, arrival.Volume.Slot.HasParent);
+        // The other pool may have let any guest write any header.
+        await imager.Content.CheckAsync([image]);
+        await work.Space.ResizeAsync(
+            wanted.Name, wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : CowSizes.RoundUp(await imager.Content.EndOffsetAsync(image, stop), MovedVolume.FileUnitBytes));
+        await work.Space.FlushAsync(wanted.Name);
+    }
+}

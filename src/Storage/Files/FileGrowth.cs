@@ -1,0 +1,32 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Makes the disk of a raw volume larger, while no guest uses it: the file, then what is said of it.</summary>
+/// <remarks>In between the file is larger than its record, as after a resize by QEMU. Absolute, so that asking twice grows once.</remarks>
+sealed class FileGrowth(FileWork work)
+{
+    public async Task<VolumeInfo> GrowAsync(VolumeInfo volume, long bytes)
+    {
+        if (bytes > DomainLimits.LargestDiskBytes)
+        {
+            throw Refusal.Invalid(
+                $"a disk size of {bytes} bytes is out of range; the maximum is {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
+        }
+        if (volume.Slot!.Role == VolumeRole.Shared || work.ChildrenOf(volume).Count > 0)
+        {
+            throw Refusal.Conflict($"cannot extend volume {volume.Name}: other volumes are based on it, so it must not change.");
+        }
+        using var locked = work.Locks.Take([volume.Uuid]);
+        await using var hold = await work.HoldAsync([volume]);
+        // QEMU may have grown the file beyond what is requested.
+        var capacity = CowSizes.RoundCapacity(Math.Max(bytes, await work.RawCapacityAsync(volume) ?? 0));
+        await work.Space.ResizeAsync(volume.Name, capacity);
+        volume = await work.WriteSlotAsync(volume, slot => (slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacity) }).WithNextGeneration());
+        work.Fenced(volume.Name);
+        return volume;
+    }
+}

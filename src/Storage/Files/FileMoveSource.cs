@@ -1,0 +1,48 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A pool on files that a volume leaves.</summary>
+/// <param name="request">R24: under which id the journal remembers what became of it.</param>
+sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, RequestId? request = null) : MoveSource(work)
+{
+    public override Guid Domain => term.Domain.Uuid;
+
+    protected override long ExtentBytes => MovedVolume.FileUnitBytes;
+
+    /// <summary>As long as their files: what a sparse one takes says nothing of where it ends.</summary>
+    protected override async Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => await Task.WhenAll(chain.Select(async volume =>
+    {
+        var file = await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path)
+            ?? throw Refusal.Conflict($"cannot move volume {volume.Name}: its file is missing.");
+        return MovedVolume.Of(volume) with { AllocatedBytes = CowSizes.RoundUp(file.SizeBytes, MovedVolume.FileUnitBytes) };
+    }));
+
+    protected override async Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        var operation = await term.BeginAsync(OperationKind.Remove, request, chain[0].Uuid);
+        try
+        {
+            var draft = term.Draft();
+            await removal.TakeAwayTogetherAsync(chain, draft);
+            work.End(operation, OperationOutcome.Done);
+            term.InBackground(() => term.Share.RemoveAsync(draft));
+            return new LettingGo(() => Task.CompletedTask, () => { });
+        }
+        finally
+        {
+            work.Leave(operation);
+        }
+    }
+
+    protected override SegmentTable Table(VolumeInfo volume)
+    {
+        var layer = work.Layer(volume);
+        return new SegmentTable([.. layer.Segments.Select(segment => work.Space.Segment(volume.Name, segment))], 0, 0);
+    }
+}

@@ -1,0 +1,40 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A pool on files that a volume comes to.</summary>
+/// <param name="request">R24: under which id the journal remembers that it arrived.</param>
+sealed class FileMoveTarget(FileTerm term, FileWork work, FileRemoval removal, FileCreation creation, RequestId? request = null) : MoveTarget(work)
+{
+    public override Guid Domain => term.Domain.Uuid;
+
+    public override long ExtentBytes => MovedVolume.FileUnitBytes;
+
+    public override bool BeginsEmpty => true;
+
+    public override IReadOnlyList<VolumeSegment> Segments(string volume, IReadOnlyList<SegmentReply> segments) => [.. segments.Select(segment => work.Space.Segment(volume, segment))];
+
+    public override Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop) =>
+        creation.ReceiveAsync(new ImageOrigin.Arrival(from, volume, fill), stop);
+
+    /// <summary>The base first: until the text of the leaf says so, asking again goes on.</summary>
+    public override async Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        foreach (var volume in chain.Reverse().Where(volume => volume.Tags.MovedFrom is not null))
+        {
+            await work.WriteSlotAsync(volume, slot => (slot with { Legality = VolumeLegality.Legal }).WithMovedFrom(null));
+        }
+        if (request is { } id)
+        {
+            term.Journal.Later(new JournalRecord.Answered(id, OperationKind.Create, chain[0].Uuid, OperationOutcome.Done));
+        }
+        return work.Find(chain[0].Name);
+    }
+
+    protected override Task DeleteAsync(VolumeInfo volume) => removal.DeleteAsync(volume);
+}

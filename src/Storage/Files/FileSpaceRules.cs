@@ -1,0 +1,72 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Who may take the last of a file system, and how much may be promised altogether.</summary>
+sealed class FileSpaceRules(FileTerm term)
+{
+    public const long UnitBytes = 1 << 20;
+
+    public async Task<PoolSpace> NowAsync()
+    {
+        var now = await term.Share.SpaceAsync();
+        return Of(now, term.Settings.Space, Promised(term.Volumes.All));
+    }
+
+    public static PoolSpace Of(ShareSpace space, SpaceTags rules, long promisedBytes) => new(space.SizeBytes, space.FreeBytes, promisedBytes, rules, UnitBytes);
+
+    /// <summary>A volume that others are made from needs what it has, one that is written what it can become.</summary>
+    public static long Promised(IReadOnlyCollection<VolumeInfo> volumes)
+    {
+        var parents = volumes.Select(volume => volume.Parent).ToHashSet();
+        return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MostBytes(slot)));
+    }
+
+    public static long MostBytes(VolumeSlot slot) => slot.Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(slot.CapacityBytes, UnitBytes) : slot.CapacityBytes;
+
+    /// <summary>What can surely not be had is refused before an hour of copying.</summary>
+    /// <param name="bytes">What will be written.</param>
+    public async Task RefuseFullAsync(long bytes, string what)
+    {
+        var space = await NowAsync();
+        // An empty volume has a lease, a text and tables.
+        bytes = Math.Max(bytes, UnitBytes);
+        if (bytes > space.FreeBytes - space.ReserveBytes)
+        {
+            throw Refusal.NoSpace(
+                $"{what}: {SizeText.Format(bytes)} needed, but the file system has {SizeText.Format(space.FreeBytes)} free"
+                    + (space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} is reserved for running guests" : "")
+                    + ". Delete volumes, or enlarge it.");
+        }
+    }
+
+    /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
+    public IDisposable Promise(Guid volume, long bytes, string what)
+    {
+        if (term.Settings.Space.OvercommitPercent is { } percent)
+        {
+            var size = term.Space.SizeBytes;
+            var now = Promised(term.Volumes.All);
+            var then = now - (term.Volumes.Find(volume) is { Slot: { } slot } ? MostBytes(slot) : 0) + bytes;
+            var limit = (long)((Int128)size * percent / 100);
+            if (then > limit && then > now)
+            {
+                throw Refusal.NoSpace(
+                    $"{what}: the volumes of this pool may grow to {SizeText.Format(now)}, with this change to {SizeText.Format(then)}; an over-commit of {percent} % of {SizeText.Format(size)} allows {SizeText.Format(limit)}. Delete volumes, or raise it with 'spm domain set --overcommit'.");
+            }
+        }
+        return Nothing.Instance;
+    }
+
+    sealed class Nothing : IDisposable
+    {
+        public static readonly Nothing Instance = new();
+
+        public void Dispose()
+        {
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using System.Text;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Files;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A domain found in a directory: who it is. Anybody's, oVirt's too; enough to read its volumes.</summary>
+/// <param name="Settings">Null for a domain of oVirt that is not adopted.</param>
+sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings? Settings)
+{
+    public Guid Uuid => Description.Domain;
+
+    /// <exception cref="Refusal">No domain is there, or what is there cannot be believed.</exception>
+    public static async Task<FileStorage> OpenAsync(IShare share)
+    {
+        var text = await share.ReadAsync(DomainFiles.Metadata)
+            ?? throw Refusal.Conflict($"{share.Path} has no {DomainFiles.Metadata}: it is not a storage domain. If a share belongs there, "
+                + "check that it is mounted. To create a domain, run 'spm domain create --kind file'.");
+        if (DomainMetadata.TryParseLines(Encoding.UTF8.GetString(text).ReplaceLineEndings("\n").TrimStart('\uFEFF').Split('\n'), out var description, out var where) is var error && error != DomainError.None)
+        {
+            throw Refusal.Damaged($"{share.Path}: {DomainFiles.Metadata} is not valid: {Explain(error, where)} ({error}).");
+        }
+        return new FileStorage(share, description!, await SettingsAsync(share));
+    }
+
+    public async Task<FileTable> VolumesAsync() => new(FileCatalogue.Read(Uuid, await FoldersAsync()));
+
+    /// <summary>F2: a program on whatever host has it open.</summary>
+    public bool IsOpen(FileVolume volume)
+    {
+        try
+        {
+            using var file = Share.OpenFile(volume.Path, readOnly: false, Description.BlockSize, 0);
+            return !file.TryLock();
+        }
+        catch (Exception denied) when (denied is IOException or UnauthorizedAccessException)
+        {
+            // Only root may open a snapshot for writing, and on NFS perhaps not even root.
+            using var file = Share.OpenFile(volume.Path, readOnly: true, Description.BlockSize, 0);
+            return file.IsLockedByOthers();
+        }
+    }
+
+    /// <summary>Every folder below <c>images</c>, some at a time.</summary>
+    public async Task<IReadOnlyList<ImageFolder>> FoldersAsync()
+    {
+        var names = (await Share.ListAsync(DomainFiles.Images)
+            ?? throw Refusal.Damaged($"{Share.Path}: the directory '{DomainFiles.Images}' is missing."))
+            .Where(entry => entry.Kind == EntryKind.Folder).Select(entry => entry.Name).ToList();
+        // The share does as many at once as it can; a folder that is gone by now was deleted meanwhile.
+        var read = await Task.WhenAll(names.Select(async name => await Share.ListAsync($"{DomainFiles.Images}/{name}", VolumeText.Suffix) is { } entries ? new ImageFolder(name, entries) : null));
+        return [.. read.OfType<ImageFolder>()];
+    }
+
+    /// <returns>Null where there are none.</returns>
+    public static async Task<PoolSettings?> SettingsAsync(IShare share)
+    {
+        if (await share.ReadAsync(DomainFiles.Settings) is not { } bytes)
+        {
+            return null;
+        }
+        return PoolSettings.TryParse(bytes, out var settings, out var why) ? settings : throw Refusal.Damaged(
+            $"{share.Path}: {DomainFiles.Settings} is not valid: {why}. The domain is not served without known timeouts. "
+                + "Restore the file from a backup; if there is none, recreate it with 'spm domain release' and 'spm domain adopt' once no "
+                + "host uses the domain.");
+    }
+
+    static string Explain(DomainError error, string where) => error switch
+    {
+        DomainError.NoMetadata => "it is empty",
+        DomainError.BadTag => $"the line '{where}' is not KEY=VALUE",
+        DomainError.DuplicateKey => $"the key {where} appears twice with different values",
+        DomainError.WrongChecksum => "its checksum does not match: a line was changed by hand or lost; restore it",
+        _ => Explanation.Of(error, where),
+    };
+}

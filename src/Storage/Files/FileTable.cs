@@ -1,0 +1,239 @@
+using System.Collections.Immutable;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>What the SPM knows of its volumes: read once at the takeover, since only the SPM changes them. Any thread may read.</summary>
+/// <remarks>A change costs what it touches, and one copy of a list of references: a pool may have ten thousand volumes.</remarks>
+sealed class FileTable
+{
+    readonly Lock gate = new();
+    readonly Dictionary<Guid, FileVolume> volumes;
+    readonly Dictionary<string, HashSet<Guid>> called = [], folders = [];
+    ImmutableArray<VolumeInfo> all;
+
+    public FileTable(IEnumerable<FileVolume> read)
+    {
+        volumes = read.ToDictionary(volume => volume.Uuid);
+        all = VolumeCatalogue.WithChains([.. volumes.Values.Select(volume => volume.Info).OrderBy(info => info.Name, StringComparer.Ordinal)]);
+        foreach (var volume in volumes.Values)
+        {
+            Index(volume);
+        }
+    }
+
+    /// <summary>By name, with what can only be seen beside the others.</summary>
+    public ImmutableArray<VolumeInfo> All
+    {
+        get
+        {
+            lock (gate)
+            {
+                return all;
+            }
+        }
+    }
+
+    public int Count => All.Length;
+
+    public FileVolume? File(Guid volume)
+    {
+        lock (gate)
+        {
+            return volumes.GetValueOrDefault(volume);
+        }
+    }
+
+    /// <summary>All that are in this folder.</summary>
+    public IReadOnlyList<FileVolume> In(string folder)
+    {
+        lock (gate)
+        {
+            return folders.TryGetValue(folder, out var some) ? [.. some.Select(volume => volumes[volume])] : [];
+        }
+    }
+
+    public VolumeInfo? Find(Guid volume)
+    {
+        lock (gate)
+        {
+            return PlaceOf($"{volume}") is >= 0 and var at ? all[at] : null;
+        }
+    }
+
+    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    public VolumeInfo Find(string reference)
+    {
+        var name = reference.Trim();
+        if (Guid.TryParseExact(name, "D", out var uuid) && Find(uuid) is { } exact)
+        {
+            return exact;
+        }
+        // Whoever has neither this alias nor this beginning is no candidate.
+        var namesakes = Called(name).Select(volume => volume.Uuid).ToHashSet();
+        return VolumeLookup.Find(reference, All.Where(volume =>
+            namesakes.Contains(volume.Uuid) || volume.Name.StartsWith(name, StringComparison.OrdinalIgnoreCase)));
+    }
+
+    /// <summary>Everything with this alias.</summary>
+    public IReadOnlyList<VolumeInfo> Called(string alias)
+    {
+        lock (gate)
+        {
+            return called.TryGetValue(alias, out var some) ? [.. some.Select(volume => all[PlaceOf($"{volume}")]).OrderBy(info => info.Name, StringComparer.Ordinal)] : [];
+        }
+    }
+
+    public void Put(FileVolume volume)
+    {
+        lock (gate)
+        {
+            Set(volume);
+        }
+    }
+
+    /// <summary>What a folder has that a volume was made in, or with.</summary>
+    /// <param name="read">By this folder alone: a template there is at home elsewhere.</param>
+    public void Put(string folder, IEnumerable<FileVolume> read)
+    {
+        lock (gate)
+        {
+            foreach (var volume in read)
+            {
+                Set(volume.Info.Slot?.Image.ToString() != folder && volumes.TryGetValue(volume.Uuid, out var template)
+                    ? template with { Folders = new([.. template.Folders.Append(folder).Distinct()]) } : volume);
+            }
+        }
+    }
+
+    /// <param name="isFolderGone">With its links to templates.</param>
+    public void Remove(Guid volume, string folder, bool isFolderGone)
+    {
+        lock (gate)
+        {
+            if (volumes.Remove(volume, out var gone))
+            {
+                Unindex(gone);
+                all = all.RemoveAt(PlaceOf(gone.Info.Name));
+                Renew(volume);
+            }
+            foreach (var template in isFolderGone ? In(folder) : [])
+            {
+                Unindex(template);
+                volumes[template.Uuid] = template with { Folders = new([.. template.Folders.Where(other => other != folder)]) };
+                Index(volumes[template.Uuid]);
+            }
+        }
+    }
+
+    void Set(FileVolume volume)
+    {
+        var before = volumes.GetValueOrDefault(volume.Uuid);
+        volumes[volume.Uuid] = volume;
+        if (before is not null)
+        {
+            Unindex(before);
+        }
+        Index(volume);
+        var at = PlaceOf(volume.Info.Name);
+        all = at >= 0 ? all.SetItem(at, Joined(volume)) : all.Insert(~at, Joined(volume));
+        if (before is null || (before.Info.Parent, before.Info.Slot?.Format) != (volume.Info.Parent, volume.Info.Slot?.Format))
+        {
+            Renew(volume.Uuid);
+        }
+    }
+
+    /// <summary>Of whatever is above this one the chain may be another now.</summary>
+    void Renew(Guid changed)
+    {
+        var next = all.ToBuilder();
+        var below = new HashSet<Guid> { changed };
+        for (var found = 0; found != below.Count;)
+        {
+            found = below.Count;
+            for (var at = 0; at < next.Count; at++)
+            {
+                var info = next[at];
+                if (((info.Parent != Guid.Empty && below.Contains(info.Parent)) || (info.Tags.PartOf is { } part && below.Contains(part))) && below.Add(info.Uuid))
+                {
+                    next[at] = Joined(volumes[info.Uuid]);
+                }
+            }
+        }
+        all = next.ToImmutable();
+    }
+
+    /// <summary>Beside those below it alone: of ten thousand volumes a chain has a few.</summary>
+    VolumeInfo Joined(FileVolume volume)
+    {
+        if (volume.Info.Parent == Guid.Empty && volume.Info.Tags.PartOf is null)
+        {
+            return volume.Info;
+        }
+        var chain = ImmutableArray.CreateBuilder<VolumeInfo>();
+        var seen = new HashSet<Guid>();
+        for (var at = volume; at is not null && chain.Count <= ImageChain.LongestChain && seen.Add(at.Uuid); at = volumes.GetValueOrDefault(at.Info.Parent))
+        {
+            chain.Add(at.Info);
+        }
+        if (volume.Info.Tags.PartOf is { } part && volumes.TryGetValue(part, out var whole) && seen.Add(part))
+        {
+            chain.Add(whole.Info);
+        }
+        return VolumeCatalogue.WithChains(chain.ToImmutable())[0];
+    }
+
+    /// <returns>Below 0: where it would be, inverted.</returns>
+    int PlaceOf(string name)
+    {
+        var (low, high) = (0, all.Length - 1);
+        while (low <= high)
+        {
+            var middle = (low + high) / 2;
+            var order = string.CompareOrdinal(all[middle].Name, name);
+            if (order == 0)
+            {
+                return middle;
+            }
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
+        }
+        return ~low;
+    }
+
+    void Index(FileVolume volume)
+    {
+        foreach (var folder in volume.Folders)
+        {
+            Add(folders, folder, volume.Uuid);
+        }
+        if (volume.Info.Alias is { } alias)
+        {
+            Add(called, alias, volume.Uuid);
+        }
+    }
+
+    void Unindex(FileVolume volume)
+    {
+        foreach (var folder in volume.Folders)
+        {
+            Drop(folders, folder, volume.Uuid);
+        }
+        if (volume.Info.Alias is { } alias)
+        {
+            Drop(called, alias, volume.Uuid);
+        }
+    }
+
+    static void Add(Dictionary<string, HashSet<Guid>> index, string key, Guid volume) => (index.TryGetValue(key, out var some) ? some : index[key] = []).Add(volume);
+
+    static void Drop(Dictionary<string, HashSet<Guid>> index, string key, Guid volume)
+    {
+        if (index.TryGetValue(key, out var some) && some.Remove(volume) && some.Count == 0)
+        {
+            index.Remove(key);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Takes a pool on files over.</summary>
+/// <param name="saw">Told of its space each second while this host leads.</param>
+sealed class FileTakeover(FileDomain domain, TimeProvider clock, PoolCounters counters, Action<PoolSpace> saw) : ITakeover
+{
+    public Task<TermStart> BeginAsync(PoolFence fence) => FileTerm.BeginAsync(domain, fence, clock, counters, saw);
+
+    public async Task<string?> RehearseAsync()
+    {
+        try
+        {
+            _ = await domain.ReadTimingAsync();
+            _ = await FileView.ReadAsync(domain.Storage);
+            return null;
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            return failed.Message;
+        }
+    }
+
+    public void Begun() => counters.TookOver();
+}

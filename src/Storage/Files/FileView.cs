@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>All volumes of a domain on files at one moment, and how to say them to people.</summary>
+sealed class FileView(ImmutableArray<VolumeInfo> volumes)
+{
+    readonly HashSet<Guid> parents = [.. volumes.Select(volume => volume.Parent)];
+
+    public ImmutableArray<VolumeInfo> Volumes => volumes;
+
+    /// <param name="ground">Where the journal is; null for a domain that has none.</param>
+    public static async Task<FileView> ReadAsync(FileStorage storage, FileDomain? ground = null)
+    {
+        var files = FileCatalogue.Read(storage.Uuid, await storage.FoldersAsync());
+        if (ground is not null && files.Any(file => !file.HasText))
+        {
+            // A disk whose text was lost, or one that is made or deleted at this moment: that one the journal names.
+            var busy = (await ground.Journal.ReadAsync(null)).State().Open.Select(operation => operation.Volume).ToHashSet();
+            files = [.. files.Where(file => file.HasText || !busy.Contains(file.Uuid))];
+        }
+        return new(VolumeCatalogue.WithChains([.. files.Select(file => file.Info)]));
+    }
+
+    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    public VolumeInfo Find(string reference) => VolumeLookup.Find(reference, volumes);
+
+    public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
+        volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : volume.AllocatedBytes, activeOn);
+
+    /// <param name="ground">Null for a domain of oVirt, whose hosts write no entries.</param>
+    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? ground)
+    {
+        var users = (await new VolumeUses(share).AllAsync()).ToLookup(user => user.Volume);
+        if (users.Count == 0 || ground is null)
+        {
+            return _ => [];
+        }
+        var records = await new HostRecordStore(ground).ReadAllAsync();
+        return volume => [.. users[volume.Uuid].Select(user =>
+        {
+            var name = user.HostId >= 1 && user.HostId <= records.Length && records[user.HostId - 1].Newest is { } record ? $"{record.Name} (host id {user.HostId})" : $"host id {user.HostId}";
+            return user.Use switch { VolumeUse.Read => name + ", read-only", VolumeUse.Work => name + ", being prepared", _ => name };
+        })];
+    }
+}

@@ -1,0 +1,249 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Work on volumes that are files: held by locks on them (F2), changed by renames (F1).</summary>
+sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership) : ImageWork(term.Journal, term.Fence)
+{
+    /// <summary>Files grow by themselves; what is reckoned for people is reckoned in these.</summary>
+    public const long StepBytes = 1 << 20;
+
+    public override long ExtentBytes => StepBytes;
+
+    public override IReadOnlyList<VolumeInfo> Volumes => term.Volumes.All;
+
+    public FileSpace Space => space;
+
+    public WriteProtection Protection { get; } = new(term.Share, membership);
+
+    /// <summary>What is not an operation on images itself.</summary>
+    public required Func<VolumeInfo, Task> Remove { get; init; }
+
+    public override VolumeInfo Find(string reference) => term.Volumes.Find(reference);
+
+    public override VolumeInfo? Find(Guid volume) => term.Volumes.Find(volume);
+
+    public override async Task RefreshAsync(VolumeInfo volume)
+    {
+        // Of one that is there twice only the whole domain tells.
+        if (term.Volumes.File(volume.Uuid) is not { } file || file.Info.Has(VolumeProblemKind.SharedSlot))
+        {
+            return;
+        }
+        var folders = await Task.WhenAll(file.Folders.Select(async folder => new ImageFolder(folder, await term.Share.ListAsync($"{DomainFiles.Images}/{folder}", VolumeText.Suffix) ?? [])));
+        if (FileCatalogue.Read(term.Domain.Uuid, folders).FirstOrDefault(now => now.Uuid == volume.Uuid) is { } read)
+        {
+            term.Volumes.Put(read);
+        }
+    }
+
+    /// <summary>A volume was made there.</summary>
+    public async Task ReadFolderAsync(string folder)
+    {
+        if (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}", VolumeText.Suffix) is { } entries)
+        {
+            term.Volumes.Put(folder, FileCatalogue.Read(term.Domain.Uuid, [new ImageFolder(folder, entries)]));
+        }
+    }
+
+    /// <summary>After a change: whoever takes what was there before for what is there now does harm.</summary>
+    async Task RereadAsync(VolumeInfo volume, string what)
+    {
+        try
+        {
+            await RefreshAsync(volume);
+        }
+        catch (IOException failed)
+        {
+            throw term.Unsure(what, failed);
+        }
+    }
+
+    public override async Task<IAsyncDisposable> HoldAsync(IReadOnlyList<VolumeInfo> volumes)
+    {
+        var holds = new Holds(this);
+        try
+        {
+            var most = FileSpace.MostBytes(volumes.Max(volume => volume.Slot?.CapacityBytes ?? 0));
+            foreach (var volume in volumes)
+            {
+                if (!uses.TryHold(volume.Uuid))
+                {
+                    throw Refusal.Conflict($"volume {volume.Name} is in use on the SPM's host; deactivate it first.");
+                }
+                var mine = VolumeUser.Of(membership, volume.Uuid, VolumeUse.Work);
+                holds.Add(mine);
+                var others = await uses.PutAsync(mine);
+                await RefuseUsedAsync(volume, others);
+                if (volume.Has(VolumeProblemKind.NoFile))
+                {
+                    continue; // nothing that anybody could have open
+                }
+                await Protection.LiftAsync(
+                    term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile."));
+                holds.Add(space.TryHold(volume.Name, most) ?? throw Refusal.Conflict(
+                    $"volume {volume.Name} is open in a program on one of the "
+                        + $"hosts{(others.Count > 0 ? $"; {await NameAsync(others[0].HostId)} had it active" : "")}. Stop that program. "
+                        + "If its host is down, the server releases the file within its lease time, usually 90 s."));
+                holds.Locked.Add(volume.Uuid);
+                foreach (var former in others)
+                {
+                    // Its host is gone, and nobody has the file open.
+                    await uses.RemoveAsync(former);
+                }
+                await RefreshAsync(volume);
+            }
+            return holds;
+        }
+        catch
+        {
+            await holds.DisposeAsync();
+            throw;
+        }
+    }
+
+    public override async Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume) =>
+    [
+        .. (await uses.AllAsync()).Where(user => user.Volume == volume.Uuid && user.Use != VolumeUse.Work).Select(user => user.HostId)
+            .Where(host => membership.Keeper?.Hosts.Find(host)?.State is null or HostState.Live or HostState.Unknown or HostState.Unreadable),
+    ];
+
+    public override ImageLayer Layer(VolumeInfo volume)
+    {
+        var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
+        // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.
+        var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : FileSpace.MostBytes(DomainLimits.LargestDiskBytes);
+        return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
+    }
+
+    public override Task RefuseCoveredAsync(VolumeInfo volume) =>
+        term.Volumes.File(volume.Uuid) is { } file ? ForeignOverlay.RefuseAsync(term.Domain.Storage, file) : Task.CompletedTask;
+
+    public override async Task<long?> RawCapacityAsync(VolumeInfo volume) =>
+        term.Volumes.File(volume.Uuid) is { } file ? (await term.Share.LookAsync(file.Path))?.SizeBytes / 512 * 512 : null;
+
+    public override IDisposable Promise(Guid volume, long bytes, string what) => new FileSpaceRules(term).Promise(volume, bytes, what);
+
+    /// <summary>F1: a new text takes the place of the old one. A template's is in the folder of each disk made from it, too; its own folder counts.</summary>
+    public override async Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
+    {
+        var file = term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");
+        var next = change(file.Info.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata."));
+        if (VolumeText.TryWrite(next, out var text) is var error && error != SlotError.None)
+        {
+            throw Refusal.Conflict($"cannot change volume {volume.Name}: {Explanation.Of(error, "")}.");
+        }
+        if (file.Info.Has(VolumeProblemKind.SharedSlot))
+        {
+            throw Refusal.Conflict(
+                $"cannot change volume {volume.Name}: {string.Join("; ", file.Info.Problems.Select(problem => problem.Text))}.");
+        }
+        var what = $"volume {volume.Name} was not changed";
+        foreach (var folder in file.Folders)
+        {
+            await term.ReplaceAsync(FileVolume.PathIn(folder, volume.Name) + VolumeText.Suffix, text, what);
+        }
+        await RereadAsync(volume, what);
+        return Find(volume.Name);
+    }
+
+    /// <summary>The file grows when it is written; there has to be space for it.</summary>
+    public override async Task ExtendAsync(VolumeInfo volume, long bytes)
+    {
+        var free = (await term.Share.SpaceAsync()).FreeBytes;
+        if (bytes - volume.AllocatedBytes > free)
+        {
+            throw Refusal.NoSpace($"volume {volume.Name} needs {SizeText.Format(bytes - volume.AllocatedBytes)} more, "
+                + $"but the file system has {SizeText.Format(free)} free. Delete volumes, or enlarge it.");
+        }
+    }
+
+    public override async Task ReduceAsync(VolumeInfo volume, long bytes)
+    {
+        if (await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path) is { } there && there.SizeBytes > bytes)
+        {
+            await space.ResizeAsync(volume.Name, bytes);
+        }
+        await RefreshAsync(volume);
+    }
+
+    public override Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent) => WriteSlotAsync(volume, slot => slot with { Parent = parent });
+
+    public override Task MarkPartAsync(VolumeInfo volume, Guid? of) => WriteSlotAsync(volume, slot => slot.WithPartOf(of));
+
+    public override Task DeleteAsync(VolumeInfo volume) => Remove(volume);
+
+    public override Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, VolumeInfo volume, long toBytes = 0) => term.BeginAsync(kind, request, volume.Uuid, 0, toBytes);
+
+    /// <summary>A host that lives is believed. Of one that is gone the locks on the file tell.</summary>
+    async Task RefuseUsedAsync(VolumeInfo volume, IReadOnlyList<VolumeUser> users)
+    {
+        // Work is the SPM's: an entry of another one is of a term that is over.
+        foreach (var user in users.Where(user => user.Use != VolumeUse.Work))
+        {
+            if (membership.Keeper?.Hosts.Find(user.HostId) is { State: HostState.Live or HostState.Unknown or HostState.Unreadable } host && host.Generation == user.Generation)
+            {
+                throw Refusal.Conflict($"volume {volume.Name} is active on {await NameAsync(user.HostId)}; deactivate it there first.");
+            }
+        }
+    }
+
+    async Task<string> NameAsync(int hostId) => KnownHost.Call(hostId, (await membership.ReadRecordAsync(hostId))?.Name);
+
+    sealed class Holds(FileWork work) : IAsyncDisposable
+    {
+        readonly List<VolumeUser> entries = [];
+        readonly List<IDisposable> files = [];
+
+        public List<Guid> Locked { get; } = [];
+
+        public void Add(VolumeUser entry) => entries.Add(entry);
+
+        public void Add(IDisposable file) => files.Add(file);
+
+        public async ValueTask DisposeAsync()
+        {
+            // R13: the lock stays until nothing is on its way.
+            await work.Space.WhenWritesReturnedAsync();
+            files.ForEach(file => file.Dispose());
+            await work.ProtectAsync(Locked);
+            foreach (var entry in entries)
+            {
+                try
+                {
+                    await work.Uses.RemoveAsync(entry);
+                }
+                catch (IOException)
+                {
+                    // It names a life of this host that ends some day, and the file is free.
+                }
+                work.Uses.Release(entry.Volume);
+            }
+        }
+    }
+
+    VolumeUses Uses => uses;
+
+    /// <summary>Makes those read-only that are parents or templates by now.</summary>
+    async Task ProtectAsync(IEnumerable<Guid> volumes)
+    {
+        try
+        {
+            await Protection.SetAsync(volumes.Select(term.Volumes.File).OfType<FileVolume>()
+                .Where(file => MayWrite() && (file.Info.Slot?.Role == VolumeRole.Shared || ChildrenOf(file.Info).Count > 0)));
+        }
+        catch (IOException)
+        {
+            // The next activation does it.
+        }
+    }
+}

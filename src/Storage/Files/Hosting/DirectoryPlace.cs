@@ -1,0 +1,144 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Files.Kernel;
+using OvirtSpm.Storage.Files.Offline;
+using OvirtSpm.Terminal;
+using OvirtSpm.VolumeOps.Hooks;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files.Hosting;
+
+/// <summary>A file domain.</summary>
+/// <param name="path">The domain's own directory.</param>
+sealed class DirectoryPlace(string path) : SharedPlace
+{
+    public override string Path => path;
+
+    public override IStoragePool OpenReader() => new ShareReader(Open());
+
+    public override async Task<IControlArea> OpenControlAreaAsync(bool readOnly) =>
+        await OrCloseAsync(Open(), share => FileDomain.OpenAsync(share, readOnly));
+
+    public override async Task<IReadOnlyList<Finding>> CheckHostAsync()
+    {
+        using var domain = await OpenControlAreaAsync(readOnly: true);
+        var mount = ShareMount.Of(path);
+        return
+        [
+            Finding.Fine(DirectoryFinding, $"{path}, domain {domain.Uuid}"),
+            mount.WhyNotShared() is { } why
+                ? Finding.Wrong("locks", $"{path}: {why}. If other hosts use the domain, mount it with NFS 4 and without 'nolock'")
+                : Finding.Fine("locks", $"locks on {mount.FileSystem} exclude other programs"),
+        ];
+    }
+
+    public override async Task AdoptAsync(Adoption adoption, CancellationToken stop)
+    {
+        adoption.RefusePoolSize();
+        // A file domain needs no watchdog.
+        var options = adoption.HasWatchdogTimeout ? adoption.Options : adoption.Options with { WatchdogTimeoutSeconds = 0 };
+        using var share = Open();
+        var storage = await FileStorage.OpenAsync(share);
+        if (storage.Settings is not null)
+        {
+            Output.Say(adoption.Json, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: false),
+                $"domain {storage.Uuid} is already adopted; nothing to do.");
+            return;
+        }
+        OfflineShareAdoption.Check(storage, options);
+        if (ShareMount.Of(path).WhyNotShared() is { } why)
+        {
+            throw Refusal.Unsupported($"{path}: domain {storage.Uuid} was not adopted: {why}: two hosts could write to the same disk. "
+                + "Mount it with NFS 4 and without 'nolock'.");
+        }
+        if (!adoption.Yes)
+        {
+            await ShowAdoptionAsync(storage, adoption.Json);
+            return;
+        }
+        var epoch = (await AdoptAsync(options, stop)).Pool.Epoch;
+        Output.Say(adoption.Json, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: true, epoch),
+            $"domain {storage.Uuid} is adopted: epoch {epoch}. 'spm domain release' returns it to oVirt.");
+    }
+
+    public async Task<PoolSettings> AdoptAsync(AdoptionOptions options, CancellationToken stop)
+    {
+        using var beside = OvirtLocalLock.Share(path);
+        using var share = Open();
+        return await OfflineShareAdoption.RunAsync(share, CommandPorts.Offline(), options, stop);
+    }
+
+    public override async Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop)
+    {
+        if (!yes)
+        {
+            using var share = Open();
+            var uuid = (await FileStorage.OpenAsync(share)).Uuid;
+            if (await OfflineShareRelease.HasOursAsync(share))
+            {
+                throw Refusal.Conflict($"{path}: the host records and journal of domain {uuid} would be deleted; its volumes would be "
+                    + "kept. Use --yes to proceed.");
+            }
+        }
+        return await ReleaseAsync(wait, stop)
+            ? $"{path} belongs to oVirt again. 'spm domain adopt' prepares it for spm once more."
+            : $"{path} contains no spm data; nothing to do.";
+    }
+
+    /// <returns>False if the domain contains no spm data.</returns>
+    public Task<bool> ReleaseAsync(bool wait, CancellationToken stop) =>
+        new OfflineShareRelease(Open, empty => OvirtLocalLock.Restore(path, empty), CommandPorts.Offline()).RunAsync(wait, stop);
+
+    public override async Task<IEnumerable<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop)
+    {
+        using var parent = new LinuxShare(System.IO.Path.GetDirectoryName(path)!);
+        await new OfflineShareRemoval(Open, parent, CommandPorts.Offline()).RunAsync(System.IO.Path.GetFileName(path), yes, wait, stop);
+        return [];
+    }
+
+    protected override PoolHooks Hooks() => new(ThisHost.Hooks(), FileParts.PathsIn(path));
+
+    protected override IStoragePool OpenPool(bool wait) => new OfflineShare(Open, CommandPorts.Offline(), wait);
+
+    protected override IFileTransfer OpenFiles(bool wait) => new OfflineShare(Open, CommandPorts.Offline(), wait);
+
+    protected override MoveEnd OpenMoveEnd()
+    {
+        var share = Open();
+        return new(
+            share.Path, share, async () => (await FileStorage.OpenAsync(share)).Uuid,
+            (ports, wait, stop) => OfflineShare.LeadAsync(share, ports, wait, stop));
+    }
+
+    protected override async Task<(IControlArea Area, Func<NodeParts, KindParts> Parts)> OpenForNodeAsync(NodeServices node)
+    {
+        if (node.Options.Activation == "dm")
+        {
+            throw Refusal.Unsupported($"{path} is a directory, and the kernel maps only volumes on LUNs. Omit 'activation': "
+                + "guests open the files directly.");
+        }
+        var domain = await OrCloseAsync(Open(), share => FileDomain.OpenAsync(share));
+        return (domain, parts => FileParts.Create(parts, domain));
+    }
+
+    LinuxShare Open() => new(path);
+
+    async Task ShowAdoptionAsync(FileStorage storage, bool asJson)
+    {
+        var (held, notes) = ((await ShareLeases.HeldAsync(storage)).Select(holder => holder.Name).ToList(), OfflineShareAdoption.Notes(storage));
+        string[] lines =
+        [
+            $"domain {storage.Uuid}, version {storage.Description.Version}, in {path}. 'spm domain adopt --yes' would add:",
+            .. OfflineShareAdoption.Added.Select(file => $"  {file}"), .. notes.Select(note => $"Note: {note}"),
+            .. held.Select(holder => $"Not possible yet: {holder} is in use."), "Nothing was written. Use --yes to proceed.",
+        ];
+        var reply = new AdoptionReply(
+            $"{storage.Uuid}", Adopted: false, Written: false, Notes: notes, InTheWay: held, Files: OfflineShareAdoption.Added);
+        Output.Say(asJson, reply, string.Join('\n', lines));
+    }
+}

@@ -1,0 +1,118 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.DataPath;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Guests;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Leases;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.Storage.Files.Hosting;
+
+/// <summary>A pool on files as one host uses it: guests open the files themselves, so none of them waits for this process.</summary>
+/// <param name="imager">Makes and changes images in the files of a term.</param>
+sealed class FileHost(
+    FileDomain domain, Membership membership, VolumeUses uses, FileActivator activator, GuestService guests, Func<IExtentSpace, IVolumeImager> imager,
+    FileTakeover takeover, TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
+{
+    public PoolCounters Counters => counters;
+
+    public ILiveVolumes Layers => new FileLayers(domain, activator, this);
+
+    public RequestHandlers Reading => field ??= ShareReader.HandlersOf(() => FileStorage.OpenAsync(domain.Share), () => Task.FromResult(domain), new EventView(new EventArea(domain)));
+
+    public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(there => new ActiveVolumeReply(
+        $"{there.Volume}", there.ReadOnly, activator.PathOf(there.File), there.File.Info.AllocatedBytes, MostBytes(there), 0, 0, there.IsExclusive))];
+
+    public IEnumerable<WarningReply> Warnings => [];
+
+    public Task<TermStart> BeginAsync(PoolFence fence) => takeover.BeginAsync(fence);
+
+    public Task<string?> RehearseAsync() => takeover.RehearseAsync();
+
+    public void Begun() => takeover.Begun();
+
+    public ILeadingPool PoolOf(ITerm term)
+    {
+        var space = FileSpace.Of((FileTerm)term);
+        return new FileStoragePool((FileTerm)term, space, uses, membership, imager(space), choice, clock, log);
+    }
+
+    public Task RestoreAsync() => activator.FollowAsync();
+
+    /// <summary>R11: guests keep their files, and the server keeps others from them; this node only stops to look after these guests.</summary>
+    public async Task<bool> DropUnmarkedAsync()
+    {
+        try
+        {
+            await activator.FollowAsync();
+            return true;
+        }
+        catch (IOException failed)
+        {
+            log.Warn($"cannot determine which volumes are active on this host: {failed.Message}");
+            return false;
+        }
+    }
+
+    public Task<IReadOnlyList<string>> AdoptAsync(ulong generation) => activator.FollowAsync();
+
+    public async Task TendAsync(ulong generation)
+    {
+        await activator.FollowAsync();
+        await activator.MeasureAsync();
+    }
+
+    public Task CloseAsync() => Task.CompletedTask;
+
+    public Task HangUpAsync() => Task.CompletedTask;
+
+    public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
+
+    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
+        Describe(await activator.ActivateAsync(reference, readOnly, exclusive), readOnly);
+
+    public DiskLayer Layer(ActiveFile there, bool readOnly) =>
+        new(there.Volume, activator.PathOf(there.File), IsDevice: false, there.File.Info.Slot!.Format == VolumeFormat.Raw, readOnly) { IsFile = true };
+
+    /// <param name="readOnly">How its guest opens it.</param>
+    public ActivateVolumeReply Describe(IReadOnlyList<ActiveFile> chain, bool readOnly)
+    {
+        DiskLayer[] disk = [.. chain.Select((there, depth) => Layer(there, depth > 0 || readOnly))];
+        var (leaf, options) = (chain[0], QemuDisk.BlockDevices(disk));
+        var path = disk[0].Path.Replace(",", ",,", StringComparison.Ordinal);
+        return new ActivateVolumeReply(
+            $"{leaf.Volume}", disk[0].Path, leaf.ReadOnly, leaf.File.Info.AllocatedBytes, MostBytes(leaf),
+            $"driver=file,node-name={ActiveVolume.NodeName("spm", leaf.Volume)},filename={path},cache.direct=on,locking=on{(leaf.ReadOnly ? ",read-only=on" : "")}",
+            chain.Count == 1 ? [] : options, leaf.IsExclusive, new DiskReply(QemuDisk.NodeOf(disk), options, QemuDisk.Arguments(disk), LibvirtDisk.Xml(disk)));
+    }
+
+    public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
+    {
+        var volume = (await FileView.ReadAsync(domain.Storage)).Find(reference);
+        if (activator.Find(volume.Uuid) is null)
+        {
+            var others = (await uses.AllAsync()).Where(user => user.Volume == volume.Uuid && user.Use != VolumeUse.Work && user.HostId != membership.Identity.HostId).ToList();
+            if (others.Count > 0)
+            {
+                throw await NotHere.RefusalAsync(membership, volume, others.Select(user => user.HostId));
+            }
+        }
+        await activator.DeactivateAsync(volume.Uuid, force, () => guests.NamesWith(volume.Uuid) is { Count: > 0 } names ? string.Join(", ", names.Select(name => $"guest '{name}'")) : "a program that has its file open");
+        return await Reading.AnswerAsync(new GetVolumeRequest(volume.Name), null, CancellationToken.None);
+    }
+
+    /// <summary>Of what only a host that has a volume active can do, nothing is left: the files grow by themselves.</summary>
+    public Task<bool> IsActiveHereAsync(string reference) => Task.FromResult(false);
+
+    public Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes) => throw Refusal.Conflict(
+        $"volume {reference} grows automatically.");
+
+    static long MostBytes(ActiveFile there) => there.File.Info.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : there.File.Info.AllocatedBytes;
+}

@@ -1,0 +1,55 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests;
+using OvirtSpm.Linux;
+using OvirtSpm.Monitor;
+using OvirtSpm.Monitor.Watermark;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Qemu;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Files.Hosting;
+
+/// <summary>Wires what a node on a directory has: volumes that guests open themselves.</summary>
+static class FileParts
+{
+    public static KindParts Create(NodeParts node, FileDomain domain)
+    {
+        var (membership, history, log) = (node.Membership, node.History, node.Log);
+        var uses = new VolumeUses(domain.Share);
+        var activator = new FileActivator(domain, membership, uses);
+        var refusals = new GrowthRefusals(ThisHost.BootClock) { History = history };
+        var guests = new GuestService(
+            path => new UnixQmpTransport(path), path => activator.FindByPath(path) is { } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
+            new WaitingGuests(
+                $"the file system of {domain.Path}", async () => (await domain.Share.SpaceAsync()).FreeBytes,
+                volume => volume.Domain == domain.Uuid && activator.Find(volume.Volume) is { File.Info.Slot: { } slot } ? FileSpace.MostBytes(slot.CapacityBytes) : null, refusals, ThisHost.BootClock), new FileProbe(domain, membership, activator, ThisHost.BootClock), GrowthPolicy.Default, ThisHost.BootClock,
+            new MonitorInstruments(node.Metrics.Meter), log)
+        {
+            Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, GrowsAlone = volume => activator.Find(volume)?.File.Info.AllocatedBytes ?? 0,
+        };
+        var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
+        var counters = Counters(node);
+        var volumes = new FileHost(
+            domain, membership, uses, activator, guests, files => new QemuImager(files, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock),
+            new FileTakeover(domain, ThisHost.BootClock, counters, space.Saw), ThisHost.BootClock, ThisHost.Choice, counters, log);
+        return new KindParts(volumes, guests, refusals) { Space = space, PathOf = PathsIn(domain.Path) };
+    }
+
+    public static Func<VolumeReply, Task<string?>> PathsIn(string directory) =>
+        volume => Task.FromResult<string?>(Path.Combine(directory, FileCatalogue.Images, volume.Image, volume.Volume));
+    static PoolCounters Counters(NodeParts node) => new()
+    {
+        OnCommit = (requests, took) =>
+        {
+            node.Metrics.Committed(took, requests);
+            node.Health.Committed(took);
+        },
+        OnUnknown = () => node.Metrics.CommitsUnacknowledged.Add(1),
+        OnExtend = node.Metrics.Extended,
+        OnTakeover = () => node.Metrics.Takeovers.Add(1),
+    };
+}

@@ -1,0 +1,107 @@
+using System.Runtime.InteropServices;
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux;
+
+namespace OvirtSpm.Storage.Files.Kernel;
+
+/// <summary>The directories below which people may name files to this host's SPM, one a line. Whoever asks may be on another machine, and the SPM is root.</summary>
+internal sealed unsafe class AllowedPaths(string list)
+{
+    public const string Usual = "/etc/spm/allowed-paths";
+
+    /// <summary>Gives a regular file below one of them another name. No link on the way is followed, so that nobody leads it elsewhere meanwhile.</summary>
+    /// <returns>0, or the kernel's error.</returns>
+    /// <exception cref="Refusal">It may not be taken.</exception>
+    public int Link(string file, string name)
+    {
+        if (!Path.IsPathRooted(file) || file.Split('/').Any(part => part is ".." or "."))
+        {
+            throw Refusal.Invalid($"cannot adopt '{file}': specify the absolute path of the file, without '..'.");
+        }
+        var (folder, below) = Read().Select(one => (one, Path.GetRelativePath(one, file))).FirstOrDefault(one => one.Item2 != "." && !one.Item2.StartsWith("../", StringComparison.Ordinal) && one.Item2 != file);
+        if (folder is null)
+        {
+            throw Refusal.Conflict(
+                $"cannot adopt {file}: it is not under any directory listed in {list}. Add its directory to that list on the SPM host.");
+        }
+        var root = Libc.open(folder, Libc.O_PATH | Libc.O_CLOEXEC, 0);
+        if (root < 0)
+        {
+            throw Refusal.NotFound($"cannot adopt {file}: {folder} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+        }
+        var opened = -1;
+        try
+        {
+            opened = OpenBelow(root, below, file);
+            FileStatus status;
+            if (Libc.statx(opened, "", Libc.AT_EMPTY_PATH, Libc.STATX_BASIC_STATS, &status) != 0 || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+            {
+                throw Refusal.Conflict($"cannot adopt {file}: it is not a regular file.");
+            }
+            if (DomainOf($"/proc/self/fd/{opened}") is { } domain)
+            {
+                throw Refusal.Conflict($"cannot adopt {file}: it belongs to the storage domain in {domain}, which would lose it. "
+                    + "Use 'spm volume create --from' to copy a volume.");
+            }
+            return Libc.linkat(Libc.AT_FDCWD, $"/proc/self/fd/{opened}", Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError();
+        }
+        finally
+        {
+            _ = Libc.close(root);
+            if (opened >= 0)
+            {
+                _ = Libc.close(opened);
+            }
+        }
+    }
+
+    /// <summary>Part by part instead of with openat2, which systemd blocks for a service with RestrictSUIDSGID.</summary>
+    /// <returns>A descriptor that the caller closes.</returns>
+    static int OpenBelow(int root, string below, string file)
+    {
+        var at = root;
+        foreach (var part in below.Split('/', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var (next, errno) = (Libc.openat(at, part, Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), Marshal.GetLastPInvokeError());
+            if (at != root)
+            {
+                _ = Libc.close(at);
+            }
+            at = next >= 0 ? next : throw (errno is Errno.ENOENT or Errno.ENOTDIR
+                ? Refusal.NotFound($"cannot adopt {file}: it does not exist.")
+                : Refusal.Unavailable($"cannot adopt {file}: {Errno.Text(errno)}."));
+            FileStatus status;
+            if (Libc.statx(at, "", Libc.AT_EMPTY_PATH, Libc.STATX_TYPE, &status) != 0 || (status.Mode & Libc.S_IFMT) == Libc.S_IFLNK)
+            {
+                _ = Libc.close(at);
+                throw Refusal.Conflict($"cannot adopt {file}: it is a link, or its path contains one. Specify the resolved path.");
+            }
+        }
+        return at;
+    }
+
+    /// <summary>A domain may lie below a directory that is allowed: its files are volumes already.</summary>
+    static string? DomainOf(string opened)
+    {
+        var folder = Path.GetDirectoryName(new FileInfo(opened).LinkTarget);
+        while (folder is not null && !File.Exists(Path.Combine(folder, DomainFiles.Metadata)))
+        {
+            folder = Path.GetDirectoryName(folder);
+        }
+        return folder;
+    }
+
+    string[] Read()
+    {
+        FileStatus status;
+        if (Libc.statx(Libc.AT_FDCWD, list, 0, Libc.STATX_BASIC_STATS, &status) != 0)
+        {
+            return [];
+        }
+        // Who may write it decides what the SPM takes.
+        return status.User == 0 && (status.Mode & 0b000_010_010) == 0
+            ? [.. File.ReadLines(list).Select(line => line.Trim()).Where(line => line.StartsWith('/')).Select(line => line.Length > 1 ? line.TrimEnd('/') : line)]
+            : throw Refusal.Conflict(
+                $"{list} is not trusted: it must be owned by root and writable only by root ('chown root: {list}; chmod 644 {list}').");
+    }
+}

@@ -1,0 +1,372 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Linux;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.Storage.Files.Kernel;
+
+/// <summary>The directory of a domain on this host: local, or mounted from a server.</summary>
+/// <remarks>
+/// An NFS client remembers what is in a directory for up to a minute, and another host may have changed it. Before each look the server is asked for the
+/// directory's attributes: if these changed, the client forgets what it remembered.
+/// </remarks>
+/// <param name="path">Of the domain, or of the directory that is to get one.</param>
+/// <param name="allowed">Names the directories that files may be adopted from.</param>
+internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPaths.Usual) : IShare
+{
+    /// <summary>As oVirt has them: its user and its group read and write.</summary>
+    const UnixFileMode FileMode660 = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+
+    const UnixFileMode FolderMode = FileMode660 | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+
+    /// <summary>A client that removes a file which a program of its host has open keeps it under another name until that one closes it.</summary>
+    const int RemovalTries = 100;
+
+    readonly ShareThreads threads = new("share");
+
+    /// <summary>From when its host ids may be written, to the end.</summary>
+    IDisposable? besideOvirt;
+
+    public string Path { get; } = System.IO.Path.GetFullPath(path);
+
+    public string? WhyNotShared => ShareMount.Of(Path).WhyNotShared();
+
+    public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => threads.RunAsync<IReadOnlyList<ImageEntry>?>(() =>
+    {
+        if (StatusOf(At(folder)) is not { } status || (status.Mode & Libc.S_IFMT) != Libc.S_IFDIR)
+        {
+            return null;
+        }
+        try
+        {
+            return
+            [
+                // A folder that may not be read is not an empty one.
+                .. new DirectoryInfo(At(folder)).EnumerateFileSystemInfos("*", new EnumerationOptions { AttributesToSkip = 0, IgnoreInaccessible = false })
+                    .Select(entry => texts is null ? new ImageEntry(entry.Name, KindOf(entry)) : Read($"{folder}/{entry.Name}", entry.Name, texts)).OfType<ImageEntry>(),
+            ];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return null;
+        }
+        catch (UnauthorizedAccessException refused)
+        {
+            throw new IOException(refused.Message, refused);
+        }
+    });
+
+    public Task<ImageEntry?> LookAsync(string path) => threads.RunAsync(() =>
+    {
+        // What is remembered of the folder may not name it yet.
+        _ = StatusOf(System.IO.Path.GetDirectoryName(At(path))!);
+        return StatusOf(At(path)) is { } status ? Describe(System.IO.Path.GetFileName(path), status) : null;
+    });
+
+    public Task<byte[]?> ReadAsync(string path) => threads.RunAsync(() => ReadText(path));
+
+    public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => ChangeAsync(path, $"{At(path)} cannot be written", () =>
+    {
+        using var file = System.IO.File.OpenHandle(At(path), FileMode.Create, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        RandomAccess.Write(file, bytes.Span, 0);
+        Finish(path, FileMode660);
+        RandomAccess.FlushToDisk(file);
+        return true;
+    });
+
+    public Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
+    {
+        using var file = System.IO.File.OpenHandle(At(path), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        RandomAccess.SetLength(file, sizeBytes);
+        if (isWhole && sizeBytes > 0 && Libc.fallocate((int)file.DangerousGetHandle(), 0, 0, sizeBytes) != 0 && Marshal.GetLastPInvokeError() is var errno)
+        {
+            throw errno is Errno.ENOSPC or Errno.EDQUOT
+                ? Refusal.NoSpace($"the file system of {Path} has less than {SizeText.Format(sizeBytes)} free. Delete volumes, "
+                    + "or enlarge it.")
+                : errno is Errno.EOPNOTSUPP
+                    ? Refusal.Unsupported($"the file system of {Path} does not support preallocation. Omit --preallocate.")
+                : new IOException($"cannot allocate space for {At(path)}: {Errno.Text(errno)}.");
+        }
+        Finish(path, FileMode660);
+        RandomAccess.FlushToDisk(file);
+        return true;
+    });
+
+    public Task ResizeAsync(string path, long sizeBytes) => ChangeAsync(path, $"{At(path)} cannot be resized", () =>
+    {
+        using var file = System.IO.File.OpenHandle(At(path), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        RandomAccess.SetLength(file, sizeBytes);
+        Finish(path, FileMode660);
+        RandomAccess.FlushToDisk(file);
+        return true;
+    });
+
+    public Task SetWritableAsync(string path, bool isWritable) => threads.RunAsync(() =>
+    {
+        // Through a descriptor: a link that takes the file's place must not lead the change elsewhere.
+        using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
+        FileStatus status;
+        var descriptor = (int)file.DangerousGetHandle();
+        if (Libc.statx(descriptor, "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) != 0
+            || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+        {
+            return false;
+        }
+        var mode = status.Mode & 0b111_111_111;
+        var wanted = isWritable ? mode | (mode & 0b100_100_000) >> 1 : mode & ~0b010_010_010;
+        return wanted == mode || Libc.chmod($"/proc/self/fd/{descriptor}", wanted) == 0;
+    });
+
+    public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
+    {
+        // F1: never with what is above it. That may be the folder of an epoch that is over, which must not come back.
+        if (Libc.mkdir(At(path), 0b111_111_101) != 0)
+        {
+            return Marshal.GetLastPInvokeError() is Errno.EEXIST ? false : throw Failed(Marshal.GetLastPInvokeError(),
+                $"{At(path)} cannot be created");
+        }
+        Finish(path, FolderMode);
+        Flush(System.IO.Path.GetDirectoryName(At(path))!);
+        return true;
+    });
+
+    public Task<MoveOutcome> MoveAsync(string from, string to) => threads.RunAsync(() =>
+    {
+        if (StatusOf(At(from)) is { } status && (status.Mode & Libc.S_IFMT) == Libc.S_IFDIR)
+        {
+            Flush(At(from)); // all that is in it comes along
+        }
+        if (Libc.rename(At(from), At(to)) != 0)
+        {
+            return OutcomeOf(Marshal.GetLastPInvokeError(), $"{At(from)} cannot be moved to {At(to)}");
+        }
+        Flush(System.IO.Path.GetDirectoryName(At(to))!);
+        Flush(System.IO.Path.GetDirectoryName(At(from))!);
+        return MoveOutcome.Done;
+    });
+
+    public Task<MoveOutcome> LinkAsync(string from, string to) => threads.RunAsync(() =>
+        Libc.link(At(from), At(to)) == 0 ? MoveOutcome.Done : OutcomeOf(Marshal.GetLastPInvokeError(),
+            $"{At(to)} cannot be created as a hard link to {At(from)}"));
+
+    public Task AdoptAsync(string outside, string to) => threads.RunAsync(() =>
+    {
+        var errno = new AllowedPaths(allowed).Link(outside, At(to));
+        return errno switch
+        {
+            0 => true,
+            Errno.EXDEV => throw Refusal.Conflict(
+                $"cannot adopt {outside}: it is not on the same file system as {Path}. Use 'spm volume import' to copy it."),
+            _ => throw Failed(errno, $"cannot adopt {outside}"),
+        };
+    });
+
+    public Task ForgetAsync(string outside, string taken) => ChangeAsync(outside,
+        $"the volume was created, but the file's old name {outside} was not removed; remove it manually", () =>
+    {
+        if (StatusOf(outside) is { } old && StatusOf(At(taken)) is { } now && old.Inode == now.Inode && outside != At(taken))
+        {
+            System.IO.File.Delete(outside);
+            Flush(System.IO.Path.GetDirectoryName(outside)!);
+        }
+        return true;
+    });
+
+    public Task RemoveAsync(string path) => threads.RunAsync(() =>
+    {
+        for (var tries = 0; ; tries++)
+        {
+            try
+            {
+                if (StatusOf(At(path)) is not { } status)
+                {
+                    return true;
+                }
+                if ((status.Mode & Libc.S_IFMT) == Libc.S_IFDIR)
+                {
+                    Directory.Delete(At(path), recursive: true);
+                }
+                else
+                {
+                    System.IO.File.Delete(At(path));
+                }
+                Flush(System.IO.Path.GetDirectoryName(At(path))!);
+                return true;
+            }
+            catch (DirectoryNotFoundException)
+            {
+                return true;
+            }
+            catch (Exception busy) when (busy is IOException or UnauthorizedAccessException)
+            {
+                if (tries == RemovalTries || busy.HResult is Errno.EROFS)
+                {
+                    throw new IOException($"{At(path)} cannot be removed: {busy.Message}", busy);
+                }
+                // Somebody may put something there at this moment, or still has a file of it open.
+                Thread.Sleep(50);
+            }
+        }
+    });
+
+    public Task<ShareSpace> SpaceAsync() => threads.RunAsync(() =>
+    {
+        try
+        {
+            var drive = new DriveInfo(Path);
+            return new ShareSpace(drive.TotalSize, drive.AvailableFreeSpace);
+        }
+        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"{Path}: the free space cannot be determined: {gone.Message}", gone);
+        }
+    });
+
+    public IControlDevice OpenRecords(string path, bool readOnly, int sectorSize)
+    {
+        if (!readOnly && path == DomainFiles.Ids)
+        {
+            besideOvirt ??= OvirtLocalLock.Share(Path);
+        }
+        return new ControlDevice(ControlDevice.OpenDevice(At(path), readOnly, sectorSize));
+    }
+
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long mostBytes) => VolumeFile.Open(At(path), readOnly, sectorSize, mostBytes);
+
+    public void Dispose()
+    {
+        besideOvirt?.Dispose();
+        threads.Dispose();
+    }
+
+    string At(string path) => path.Length == 0 ? Path : $"{Path}/{path}";
+
+    Task<T> ChangeAsync<T>(string path, string what, Func<T> change) => threads.RunAsync(() =>
+    {
+        try
+        {
+            return change();
+        }
+        catch (Exception failed) when (failed is UnauthorizedAccessException or (IOException and not FileNotFoundException))
+        {
+            // .NET has the kernel's number there.
+            throw failed.HResult is Errno.ENOSPC or Errno.EDQUOT or Errno.EROFS or Errno.EACCES ? Failed(failed.HResult, what) : new IOException($"{what}: {failed.Message}", failed);
+        }
+    });
+
+    ImageEntry? Read(string path, string name, string texts)
+    {
+        if (StatusOf(At(path)) is not { } status)
+        {
+            return null; // gone since the folder was read
+        }
+        var entry = Describe(name, status);
+        if (entry.Kind != EntryKind.File || !name.EndsWith(texts, StringComparison.Ordinal))
+        {
+            return entry;
+        }
+        try
+        {
+            return ReadText(path) is { } text ? entry with { Text = text } : null;
+        }
+        catch (IOException)
+        {
+            // It is there and says nothing: one volume that cannot be used, and not a domain without any.
+            return entry;
+        }
+    }
+
+    byte[]? ReadText(string path)
+    {
+        try
+        {
+            if (StatusOf(At(path)) is { } status && (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+            {
+                // A link may lead out of the domain, and whoever opens a pipe waits.
+                throw new IOException($"{At(path)} is not a regular file.");
+            }
+            using var file = ImageFile.OpenUnlocked(At(path));
+            var bytes = new byte[Math.Min(RandomAccess.GetLength(file), IShare.LongestText)];
+            var done = 0;
+            while (done < bytes.Length && RandomAccess.Read(file, bytes.AsSpan(done), done) is > 0 and var count)
+            {
+                done += count;
+            }
+            return bytes[..done];
+        }
+        catch (Exception gone) when (gone is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+        catch (UnauthorizedAccessException refused)
+        {
+            throw new IOException(refused.Message, refused);
+        }
+    }
+
+    /// <summary>New files belong to whom the domain belongs, as oVirt's do.</summary>
+    void Finish(string path, UnixFileMode mode)
+    {
+        System.IO.File.SetUnixFileMode(At(path), mode);
+        if (Libc.geteuid() == 0 && StatusOf(Path) is { } owner && (owner.User, owner.Group) != (0u, 0u))
+        {
+            _ = Libc.lchown(At(path), owner.User, owner.Group);
+        }
+    }
+
+    /// <returns>Null when nothing is there.</returns>
+    static FileStatus? StatusOf(string path)
+    {
+        FileStatus status;
+        if (Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) == 0)
+        {
+            return status;
+        }
+        var errno = Marshal.GetLastPInvokeError();
+        return errno is Errno.ENOENT or Errno.ENOTDIR or Errno.ESTALE ? null : throw new IOException(
+            $"{path} cannot be examined: {Errno.Text(errno)}.", errno);
+    }
+
+    static MoveOutcome OutcomeOf(int errno, string what) => errno switch
+    {
+        Errno.ENOENT or Errno.ESTALE or Errno.ENOTDIR => MoveOutcome.NotThere,
+        Errno.EEXIST or Errno.ENOTEMPTY => MoveOutcome.InTheWay,
+        _ => throw Failed(errno, what),
+    };
+
+    /// <returns>A refusal where nothing can have happened; otherwise nobody knows.</returns>
+    static Exception Failed(int errno, string what) => errno switch
+    {
+        Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or enlarge the file system."),
+        Errno.EROFS or Errno.EACCES or Errno.EPERM => Refusal.Unavailable(
+            $"{what}: {Errno.Text(errno)}. Mount it read-write, with write access for the user that this program runs as."),
+        _ => new IOException($"{what}: {Errno.Text(errno)}.", errno),
+    };
+
+    static ImageEntry Describe(string name, FileStatus status) => new(
+        name, (status.Mode & Libc.S_IFMT) switch { Libc.S_IFREG => EntryKind.File, Libc.S_IFDIR => EntryKind.Folder, _ => EntryKind.Other },
+        (long)status.Size, (long)status.Blocks * 512, status.Inode);
+
+    static EntryKind KindOf(FileSystemInfo entry) =>
+        entry.Attributes.HasFlag(FileAttributes.ReparsePoint) ? EntryKind.Other : entry is DirectoryInfo ? EntryKind.Folder : EntryKind.File;
+
+    /// <summary>What was made, moved or removed in a folder is there after a power failure.</summary>
+    static void Flush(string folder)
+    {
+        var descriptor = Libc.open(folder, Libc.O_RDONLY | Libc.O_CLOEXEC, 0);
+        if (descriptor < 0)
+        {
+            return; // removed meanwhile
+        }
+        var failed = Libc.fsync(descriptor) != 0 ? Marshal.GetLastPInvokeError() : 0;
+        _ = Libc.close(descriptor);
+        if (failed is not (0 or Errno.EINVAL or Errno.ESTALE))
+        {
+            throw new IOException($"{folder} cannot be synced to disk: {Errno.Text(failed)}.", failed);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases;
+using OvirtSpm.Node.Offline;
+
+namespace OvirtSpm.Storage.Files.Offline;
+
+/// <summary>Makes a domain on files that oVirt wrote one that we may lead: files of ours beside its own, under the SPM lease.</summary>
+/// <remarks>
+/// They are made in the folder of this epoch; the rename that gives the settings their name is the step (F1). A crash before it leaves a domain
+/// that is oVirt's to use, one after it an adopted one; asking again completes it.
+/// </remarks>
+static class OfflineShareAdoption
+{
+    /// <summary>In the settings: which files of leases were empty, because oVirt keeps none in a local domain. Giving it back makes them so again.</summary>
+    const string EmptyKey = "OVIRT_EMPTY=";
+
+    const string What = "cannot adopt the domain";
+
+    /// <summary>What would be added.</summary>
+    public static IReadOnlyList<string> Added { get; } = [DomainFiles.Spm, DomainFiles.Settings, DomainFiles.Workshops + "/"];
+
+    /// <exception cref="Refusal">It cannot be adopted as it is.</exception>
+    public static void Check(FileStorage storage, AdoptionOptions options)
+    {
+        var (description, what) = (storage.Description, $"{storage.Share.Path}: cannot adopt domain {storage.Uuid}");
+        FileDomainCreator.CheckTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds);
+        if (description.Version != DomainLimits.Version)
+        {
+            throw Refusal.Conflict($"{what}: it has version {description.Version}. Upgrade it to version {DomainLimits.Version} in oVirt "
+                + "first; until then it is read-only.");
+        }
+        if (description.AlignmentBytes != DomainLimits.AlignmentBytes)
+        {
+            throw Refusal.Conflict($"{what}: its lease alignment is {description.AlignmentBytes} bytes; "
+                + $"only {DomainLimits.AlignmentBytes} is supported. Use it with oVirt.");
+        }
+    }
+
+    public static IReadOnlyList<string> Notes(FileStorage storage) => storage.Description.Pool is { } pool
+        ? [$"it is attached to oVirt data center {pool}: put it into maintenance and detach it there. While an oVirt host uses it, "
+            + "no ovirt-spm host becomes SPM (R23)."] : [];
+
+    /// <exception cref="Refusal">Somebody uses the domain, or it cannot be adopted as it is.</exception>
+    public static async Task<PoolSettings> RunAsync(IShare share, OfflinePorts ports, AdoptionOptions options, CancellationToken stop)
+    {
+        var storage = await FileStorage.OpenAsync(share);
+        if (storage.Settings is { } already)
+        {
+            return already;
+        }
+        Check(storage, options);
+        var empty = await EmptyAsync(share);
+        var timing = new LeaseTiming(TimeSpan.FromSeconds(options.IoTimeoutSeconds), TimeSpan.FromSeconds(options.WatchdogTimeoutSeconds));
+        using var leases = await ShareLeases.PrepareAsync(storage, timing, ports.WallClock, What);
+        var tenure = await OvirtDomainLease.TakeAsync(leases, ports, options, What, stop);
+        try
+        {
+            return await AsSpmAsync(share, ports.Choice, options, empty, tenure.Fence);
+        }
+        finally
+        {
+            await tenure.LeaveAsync();
+        }
+    }
+
+    /// <summary>The files that were empty when the domain was adopted.</summary>
+    public static IReadOnlyList<string> EmptyBefore(PoolSettings settings) =>
+        settings.Others.FirstOrDefault(line => line.StartsWith(EmptyKey, StringComparison.Ordinal))?[EmptyKey.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    /// <summary>Under the SPM lease.</summary>
+    static async Task<PoolSettings> AsSpmAsync(IShare share, IChoice choice, AdoptionOptions options, IReadOnlyList<string> empty, PoolFence fence)
+    {
+        using var entry = fence.Enter();
+        var storage = await FileStorage.OpenAsync(share);
+        if (storage.Settings is { } already)
+        {
+            return already; // by somebody who had the lease before
+        }
+        var workshop = new OfflineWorkshop(share, fence, What);
+        await workshop.OpenAsync();
+        await share.MakeFileAsync(workshop.At("spm"), SpmLayout.VolumeBytes);
+        using (var spm = share.OpenRecords(workshop.At("spm"), readOnly: false, storage.Description.BlockSize))
+        {
+            foreach (var write in SpmVolumeCreation.Writes(new Superblock(RandomIdentity.Guid(choice), storage.Uuid, SpmLayout.Create(spm.SectorSize))))
+            {
+                await spm.Window(0, spm.SizeBytes).WriteAsync(write.OffsetBytes, write.Bytes);
+            }
+        }
+        var settings = new PoolSettings(new PoolTags(fence.Epoch, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false), SpaceTags.Default)
+        {
+            Others = empty.Count == 0 ? [] : new([EmptyKey + string.Join(' ', empty)]),
+        };
+        await share.WriteAsync(workshop.At(PoolSettings.FileName), settings.ToBytes());
+        await workshop.MoveAsync(workshop.At("spm"), DomainFiles.Spm);
+        await workshop.MoveAsync(workshop.At(PoolSettings.FileName), DomainFiles.Settings);
+        workshop.Confirm();
+        return settings;
+    }
+
+    static async Task<IReadOnlyList<string>> EmptyAsync(IShare share)
+    {
+        var found = new List<string>();
+        foreach (var file in (string[])[DomainFiles.Ids, DomainFiles.Leases, DomainFiles.ExternalLeases])
+        {
+            if (await share.LookAsync(file) is { SizeBytes: 0 })
+            {
+                found.Add(file);
+            }
+        }
+        return found;
+    }
+}

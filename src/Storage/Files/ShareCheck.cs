@@ -1,0 +1,72 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Reads everything in a domain's directory and says what cannot be believed, with the place. Changes nothing, guesses nothing.</summary>
+static class ShareCheck
+{
+    public static async Task<CheckReport> RunAsync(Func<Task<FileStorage>> open, Func<Task<FileDomain>> pool)
+    {
+        var findings = new List<Finding>();
+        try
+        {
+            var storage = await open();
+            findings.Add(new(true, "domain", $"{storage.Uuid}, version {storage.Description.Version}, "
+                + $"epoch {storage.Settings?.Pool.Epoch ?? 0}{(storage.Settings is null ? "; created by oVirt, not adopted" : "")}"));
+            if (storage.Settings is { Space.Wrong: { Count: > 0 } wrong })
+            {
+                findings.Add(new(false, "domain", $"{string.Join(", ", wrong)} in {DomainFiles.Settings} are not valid: "
+                    + "the most conservative setting is used; 'spm domain set' rewrites them"));
+            }
+            if (storage.Settings is not null && storage.Description.Version == DomainLimits.Version)
+            {
+                await CheckRecordsAsync(await pool(), findings);
+            }
+            var volumes = await storage.VolumesAsync();
+            foreach (var volume in volumes.All)
+            {
+                var file = volumes.File(volume.Uuid)!;
+                var fault = await HeaderFaultAsync(storage, file, volume) ?? await ForeignOverlay.FaultAsync(storage, file);
+                var problems = volume.Problems.Select(problem => problem.Text).Append(fault).OfType<string>().ToList();
+                findings.Add(new(problems.Count == 0, "volume", problems.Count == 0 ? volume.Name : $"{volume.Name}: {string.Join("; ", problems)}"));
+            }
+        }
+        catch (Refusal refusal)
+        {
+            findings.Add(new(false, "domain", refusal.Message));
+        }
+        return new CheckReport(findings.All(finding => finding.Ok), findings);
+    }
+
+    static async Task CheckRecordsAsync(FileDomain domain, List<Finding> findings)
+    {
+        if (domain.Reading.FirstError is var error && error != RecordError.None)
+        {
+            findings.Add(new(false, "spm",
+                $"superblock, byte 0: {Explanation.Of(error)}; the copy at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
+        }
+        await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
+        await GroundCheck.SpmLeaseAsync(domain.Leases, ((IControlArea)domain).SpmLeaseOffset, domain.Geometry, findings);
+        await GroundCheck.RecordsAsync(domain, findings);
+    }
+
+    /// <returns>Why its image may not be opened; null when it may, and for a volume that has other problems.</returns>
+    public static async Task<string?> HeaderFaultAsync(FileStorage storage, FileVolume file, VolumeInfo volume)
+    {
+        if (volume.Slot is not { Format: VolumeFormat.Cow } || volume.Has(VolumeProblemKind.NoFile))
+        {
+            return null;
+        }
+        using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
+        return open.Data.SizeBytes == 0 ? "its file is empty"
+            : await VolumeHeader.FaultAsync(new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume.Parent != Guid.Empty);
+    }
+}

@@ -1,0 +1,20 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>A domain on files as people and programs are told of it. Reads only.</summary>
+static class ShareDescription
+{
+    public static async Task<DomainReply> DescribeAsync(FileStorage storage)
+    {
+        var (space, volumes) = (await storage.Share.SpaceAsync(), (await FileView.ReadAsync(storage)).Volumes);
+        var settings = storage.Settings ?? new(PoolTags.Default, SpaceTags.Default);
+        return new DomainReply(
+            storage.Uuid.ToString(), storage.Share.Path, "", space.SizeBytes, space.SizeBytes, space.FreeBytes, 0, storage.Description.BlockSize, settings.Pool.IoTimeoutSeconds,
+            settings.Pool.WatchdogTimeoutSeconds, settings.Pool.Epoch, 0, UsableByOvirt: true, storage.Description.Version, storage.Settings is not null,
+            SpaceDescription.Describe(FileSpaceRules.Of(space, settings.Space, FileSpaceRules.Promised(volumes))),
+            storage.Description.Description is { Length: > 0 } text ? text : null, FileDomain.TimingOf(settings).FailoverBound.TotalSeconds, Kind: "file");
+    }
+}

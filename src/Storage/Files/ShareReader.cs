@@ -1,0 +1,92 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Grants;
+using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Storage.Files;
+
+/// <summary>Answers what only reads, straight from the directory: no lease, no write, whatever hosts are doing.</summary>
+sealed class ShareReader(IShare share) : IStoragePool
+{
+    readonly RequestHandlers handlers = HandlersOf(() => FileStorage.OpenAsync(share), () => FileDomain.OpenAsync(share, readOnly: true));
+
+    /// <param name="storage">The domain as it is now.</param>
+    /// <param name="pool">The same; refuses one that only oVirt may lead.</param>
+    /// <param name="events">The pool's history; null to open it in the pool.</param>
+    public static RequestHandlers HandlersOf(Func<Task<FileStorage>> storage, Func<Task<FileDomain>> pool, EventView? events = null) => new RequestHandlers()
+        .On(async (GetDomainRequest _) => await ShareDescription.DescribeAsync(await storage()))
+        .On(async (CheckDomainRequest _) => await ShareCheck.RunAsync(storage, pool))
+        .On(async (ListLeasesRequest _) => await new LeaseDirectory(await pool()).ListAsync())
+        .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
+        .On(async (ListVolumesRequest _) =>
+        {
+            var (view, users) = await LookAsync(await storage(), pool);
+            return (IReadOnlyList<VolumeReply>)[.. view.Volumes.Select(volume => view.Describe(volume, users(volume)))];
+        })
+        .On(async (GetVolumeRequest asked) =>
+        {
+            var (view, users) = await LookAsync(await storage(), pool);
+            return view.Find(asked.Volume) is var volume ? view.Describe(volume, users(volume)) : null!;
+        })
+        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await storage(), asked.Volume))
+        .On(async (CheckVolumeRequest asked) => await CheckAsync(await storage(), asked.Volume))
+        .On(async (ListGrantsRequest _) => await GrantList.ReadAsync(await pool()))
+        .On(async (AuthorityRequest _) => await GrantList.ReadAuthorityAsync(await pool()))
+        .On(async (JournalRequest _) => await JournalView.ReadAsync(await pool(), null))
+        .On(async (EventsRequest asked) => asked.Choose(await (events ??= new EventView(new EventArea(await pool()))).ReadAsync()))
+        .On(async (GarbageRequest _) => new GarbageReply([.. (await FileGarbage.FindAsync((await pool()).Storage)).Select(found => found.Describe())]))
+        .On(Task<GuardReply> (GuardRequest _) => throw Unsupported.Guard)
+        .On(Task<AddDeviceReply> (AddDeviceRequest _) => throw Unsupported.Device);
+
+    static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
+    {
+        var (volumes, users) = (await storage.VolumesAsync(), await new VolumeUses(storage.Share).AllAsync());
+        return SnapshotList.Describe(
+            volumes.Find(reference), volumes.All, volume => users.FirstOrDefault(user => user.Volume == volume.Uuid && user.Use is VolumeUse.Write or VolumeUse.Exclusive)?.HostId);
+    }
+
+    static async Task<CheckReport> CheckAsync(FileStorage storage, string reference)
+    {
+        var volumes = await storage.VolumesAsync();
+        return await DiskCheck.RunAsync(volumes.Find(reference), volumes.All, async layer =>
+        {
+            var file = volumes.File(layer.Uuid)!;
+            if ((await ShareCheck.HeaderFaultAsync(storage, file, layer) ?? await ForeignOverlay.FaultAsync(storage, file)) is { } fault)
+            {
+                return fault;
+            }
+            using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
+            await open.Data.ReadAsync(0, new byte[storage.Description.BlockSize]);
+            return null;
+        });
+    }
+
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request.OnlyReads
+        ? handlers.AnswerAsync(request, progress, stop)
+        : throw new InvalidOperationException("a reader holds no lease: changes must go through an offline pool");
+
+    public ValueTask DisposeAsync()
+    {
+        share.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<string>> Users)> LookAsync(FileStorage storage, Func<Task<FileDomain>> pool)
+    {
+        var ground = storage.Settings is null ? null : await pool();
+        return (await FileView.ReadAsync(storage, ground), await FileView.UsersAsync(storage.Share, ground));
+    }
+}
+
+/// <summary>What only a volume group has.</summary>
+static class Unsupported
+{
+    public static Refusal Guard => Refusal.Unsupported(
+        "a file domain has no volume group that lvm2 could change, so there is nothing to guard.");
+
+    public static Refusal Device => Refusal.Unsupported(
+        "a file domain has no devices of its own: enlarge the file system instead (on the server, for a network file system).");
+}

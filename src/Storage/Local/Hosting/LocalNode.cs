@@ -1,0 +1,172 @@
+using System.Collections.Immutable;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tasks;
+using OvirtSpm.Api.Web;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Hooks;
+
+namespace OvirtSpm.Storage.Local.Hosting;
+
+/// <summary>A node of a domain on this host's own disks. It owns the domain for as long as it runs, and guests and containers go on without it.</summary>
+sealed class LocalNode : INodeService
+{
+    /// <summary>Seconds: nothing has to be renewed, and programs wait for a margin.</summary>
+    const double Endless = 1e9;
+
+    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
+
+    readonly ILocalStore store;
+    readonly LocalStoragePool pool;
+    readonly PoolHooks hooks;
+    readonly HookedPool hooked;
+    readonly GuestService guests;
+    readonly GrowthRefusals refused;
+    readonly SpaceMonitor space;
+    readonly TimeProvider clock;
+    readonly Func<string> metrics;
+    readonly NodeTasks tasks;
+    readonly LocalHistory history;
+    readonly (string Name, string Url) self;
+    ImmutableArray<ActiveVolumeReply> active = [];
+    Look last = new(default, 0, []);
+
+    public LocalNode(
+        ILocalStore store, LocalStoragePool pool, GuestService guests, GrowthRefusals refused, SpaceMonitor space, LocalHistory history, (string Name, string Url) self, Func<string> metrics,
+        RequestIds ids, TimeProvider clock, IHooks? hooks = null)
+    {
+        this.hooks = new PoolHooks(hooks, volume => Task.FromResult<string?>(LocalDescription.PathOf(volume, store)));
+        hooked = new HookedPool(pool, this.hooks, pool);
+        (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics, this.clock) = (store, pool, guests, refused, space, history, self, metrics, clock);
+        tasks = new NodeTasks(() => hooked, ids, clock, ended => history.Note(NodeEvents.Of(ended)));
+        Transfers = new NodeTransfers(tasks, () => hooked, clock);
+        Hosts = new OnlyHost(self.Name);
+    }
+
+    public IHostService Hosts { get; }
+
+    public ITaskService Tasks => tasks;
+
+    public IDiskTransfers Transfers { get; }
+
+    public IPoolHistory History => history;
+
+    /// <summary>What was seen last of the domain's space.</summary>
+    public Look Seen => last;
+
+    /// <summary>What the node does beside answering.</summary>
+    public async Task RunAsync(Action ready, CancellationToken stop)
+    {
+        await LookAsync();
+        guests.Restore();
+        ready();
+        var tending = store.TendAsync(stop);
+        while (!stop.IsCancellationRequested)
+        {
+            await Task.WhenAny(Task.Delay(LookInterval, clock, stop));
+            await LookAsync();
+        }
+        await tending;
+        await guests.StopAsync();
+    }
+
+    public EventNoticeReply Take(EventNotice notice) => new(false);
+
+    public StatusReply Status()
+    {
+        var now = last;
+        var warnings = refused.Warnings().Select(text => new WarningReply(WarningReply.Bad, text))
+            .Concat(guests.OnStorageError.Select(guest => new WarningReply(
+                WarningReply.Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}")))
+            .Concat(now.Warnings.Append(SpaceMonitor.Warning(now.Space, space.Watch)).OfType<string>().Select(text => new WarningReply(space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care, text))).ToList();
+        return new StatusReply(
+            $"{store.Uuid}", 0, self.Name, HostLook.Leading, null, null, Endless, 0, self.Name, self.Url, null, now.Space.FreeBytes, 0, 0, "none needed", 0, 0, 0, 0,
+            active, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), null, self.Url, NodeAddress.IsForOwnHostOnly(self.Url),
+            Time: DateTimeOffset.UtcNow, Ranked: warnings, Kind: store.Kind);
+    }
+
+    public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(
+        [new HostReply(0, self.Name, "live", 0, self.Url, "spm", 0, null, null, 0, false)]);
+
+    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request switch
+    {
+        EventsRequest asked => (TReply)history.Answer(asked),
+        ITaskRequest { IsLong: true } work => await tasks.EndOfAsync<TReply>(tasks.Begin(work)),
+        VolumeChange.Resize asked => (TReply)(object)await ResizeAsync(asked, stop),
+        _ => await hooked.AskAsync(request, progress, stop),
+    };
+
+    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
+    {
+        if (exclusive)
+        {
+            throw Refusal.Unsupported("--exclusive locks out other hosts, and a domain on local storage has none. Omit it.");
+        }
+        return await hooks.ActivateAsync(reference, pool, IsActive, async () =>
+        {
+            var (volume, path) = await pool.AttachAsync(reference, readOnly);
+            await LookAsync();
+            return LocalDisk.Describe(volume, path, readOnly, LocalHomes.Of(store.Settings, volume.Notes));
+        }, CancellationToken.None);
+    }
+
+    public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) => hooks.DeactivateAsync(reference, pool, IsActive, async () =>
+    {
+        var reply = await pool.DetachAsync(reference, force);
+        await LookAsync();
+        return reply;
+    }, CancellationToken.None);
+
+    public Task<GuestReply> WatchGuestAsync(WatchGuestRequest request) => guests.WatchAsync(request);
+
+    public IReadOnlyList<GuestReply> Guests() => guests.Guests();
+
+    public async Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name)
+    {
+        await guests.ForgetAsync(name);
+        return guests.Guests();
+    }
+
+    public string Metrics() => metrics();
+
+    public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult<string?>(null);
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    async Task<VolumeReply> ResizeAsync(VolumeChange.Resize asked, CancellationToken stop)
+    {
+        var volume = await hooked.AskAsync(asked, null, stop);
+        if (active.FirstOrDefault(one => one.Volume == volume.Volume) is { } open)
+        {
+            await LookAsync();
+            await LocalResize.TellAsync(guests, Guid.Parse(volume.Volume), open.Socket, volume.VirtualSizeBytes);
+        }
+        return volume;
+    }
+
+    static bool IsActive(VolumeReply volume) => volume.ActiveOn.Count > 0;
+
+    async Task LookAsync()
+    {
+        try
+        {
+            var (volumes, there) = (await store.ListAsync(), await store.SpaceAsync());
+            var now = new LocalSpace(store).Of(there, volumes);
+            space.Saw(now);
+            last = new Look(now, volumes.Count, there.Warnings);
+            active = [.. volumes.Where(volume => volume.Use != VolumeUse.None).Select(volume => new ActiveVolumeReply(
+                volume.Name, volume.Use == VolumeUse.Read, store.PathOf(volume), volume.AllocatedBytes, Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes), 0, 0))];
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            last = last with { Warnings = [$"{store.Place} cannot be read: {failed.Message}"] };
+        }
+    }
+
+    internal sealed record Look(PoolSpace Space, int Volumes, IReadOnlyList<string> Warnings);
+}

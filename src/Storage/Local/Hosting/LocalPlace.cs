@@ -1,0 +1,78 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Qemu;
+using OvirtSpm.Storage.Local.Kernel;
+using OvirtSpm.Storage.Local.Sources;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local.Hosting;
+
+/// <summary>A domain on this host's local storage. The kinds differ in their <see cref="ILocalStore"/>.</summary>
+abstract class LocalPlace : DomainPlace
+{
+    /// <param name="scratch">The directory of the sockets for QEMU's tools.</param>
+    public static LocalPorts Ports(string host, string scratch) => new(
+        host, new TemplateSources(new UnixVolumeServer(), scratch, ImageFile.Open, new LocalFiles(), ThisHost.BootClock, Note), new LocalFiles(),
+        disks => new QemuImager(disks, new UnixVolumeServer(), scratch, ThisHost.BootClock), ThisHost.Choice, ThisHost.BootClock)
+    {
+        Note = Note,
+    };
+
+    /// <summary>The settings of a new domain.</summary>
+    /// <param name="unsuitable">Options that the kind refuses, in addition to those of shared domains.</param>
+    public static StoreSettings SettingsOf(NewDomain wanted, string kind, params string[] unsuitable) =>
+        ((string[])["--io-timeout", "--watchdog-timeout", "--extent-size", "--one-host", .. unsuitable]).FirstOrDefault(wanted.Typed.Contains) is { } option
+            ? throw Refusal.Unsupported($"{option} does not apply to a domain of --kind {kind}, which is local to this host. Omit the option.")
+            : StoreSettings.Default with { Description = wanted.Description is { Length: > 0 } text ? text : null, Homes = wanted.Homes };
+
+    public OfflineLocal Open() =>
+        new(ReadAsync, stop => OwnAsync(null, stop), Ports(Environment.MachineName, CommandPorts.Scratch.Value), ThisHost.Hooks());
+
+    public override IStoragePool OpenReader() => Open();
+
+    public override IStoragePool OpenOffline(bool wait) => Open();
+
+    public override IFileTransfer OpenTransfer(bool wait) => Open();
+
+    public override Task<ActivateVolumeReply> ActivateAsync(string volume, bool readOnly, CancellationToken stop) =>
+        Open().ActivateAsync(volume, readOnly, stop);
+
+    public override Task<VolumeReply> DeactivateAsync(string volume, bool force, CancellationToken stop) =>
+        Open().DeactivateAsync(volume, force, stop);
+
+    public override async Task<IDomainRuntime> AttachAsync(NodeServices node, CancellationToken stop)
+    {
+        var store = await OwnAsync(node.Address.Value.Url, stop);
+        try
+        {
+            return new LocalRuntime(store, node);
+        }
+        catch
+        {
+            await store.DisposeAsync();
+            throw;
+        }
+    }
+
+    public override async Task<IReadOnlyList<Finding>> CheckHostAsync()
+    {
+        await using var store = await ReadAsync();
+        return
+        [
+            Finding.Fine(DirectoryFinding, $"{Path}, local to this host"), .. (await store.CheckAsync()).Where(finding => !finding.Ok),
+            .. (await store.SpaceAsync()).Warnings.Select(warning => Finding.Wrong(DirectoryFinding, warning)),
+        ];
+    }
+
+    /// <summary>Opens the store read-only, whichever process owns it.</summary>
+    protected abstract Task<ILocalStore> ReadAsync();
+
+    /// <summary>Opens the store to change it.</summary>
+    /// <param name="node">The address of the node that will own it; null for a command.</param>
+    protected abstract Task<ILocalStore> OwnAsync(string? node, CancellationToken stop);
+
+    static void Note(string note) => Console.Error.WriteLine($"spm: {note}");
+}

@@ -1,0 +1,25 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Storage.Local.Hosting;
+
+/// <summary>The host of a domain that nobody else has: there is no role to give away, and no other host to speak of.</summary>
+sealed class OnlyHost(string name) : IHostService
+{
+    public Task<HandOverNoticeReply> HearAsync(HandOverNotice notice) => throw Alone;
+
+    public Task<HandOverReply> HandOverAsync(HandOverRequest request) => throw Alone;
+
+    public Task<string?> RedirectToHostAsync(string host) => string.Equals(host, name, StringComparison.OrdinalIgnoreCase)
+        ? Task.FromResult<string?>(null) : throw Refusal.NotFound(
+            $"this domain is on local storage of host '{name}' and is not shared with other hosts. "
+            + $"Contact the node of '{host}' with --url.");
+
+    public Task<HostWishesReply> WishAsync(HostWishesRequest request) => throw Alone;
+
+    public Task<RekeyReply> RekeyAsync() => throw Alone;
+
+    public Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request) => throw Alone;
+
+    Refusal Alone => Refusal.Unsupported($"this domain is on local storage of host '{name}', the only host that uses it.");
+}

@@ -1,0 +1,61 @@
+using System.Runtime.InteropServices;
+using OvirtSpm.Linux;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.Storage.Local.Kernel;
+
+/// <summary>A block device that is a volume, open for direct I/O.</summary>
+sealed class VolumeDevice : IOpenFile
+{
+    /// <summary>As for a file.</summary>
+    const int Threads = 4;
+
+    readonly DirectBlockDevice device;
+    DeviceHandle? alone;
+
+    VolumeDevice(DirectBlockDevice device, int sectorSize)
+    {
+        this.device = device;
+        Data = new ThinData(device.OpenLane("volume", Threads), sectorSize, ThinData.ChunkOf(device.Geometry.Number));
+    }
+
+    public IDataDevice Data { get; }
+
+    /// <exception cref="IOException">It cannot be opened, or is too small.</exception>
+    public static VolumeDevice Open(string path, bool readOnly, int sectorSize, long sizeBytes)
+    {
+        try
+        {
+            return new VolumeDevice(DirectBlockDevice.Open(path, readOnly, minimumBytes: sizeBytes), sectorSize);
+        }
+        catch (DeviceRefusedException refused)
+        {
+            throw new IOException(refused.Message, refused);
+        }
+    }
+
+    /// <summary>The kernel opens a device for one alone, and so keeps file systems and other devices away. QEMU does not ask for that.</summary>
+    public bool TryLock()
+    {
+        var descriptor = Libc.open(device.Path, Libc.O_RDONLY | Libc.O_CLOEXEC | Libc.O_EXCL, 0);
+        if (descriptor < 0)
+        {
+            return Marshal.GetLastPInvokeError() is var errno && errno == Errno.EBUSY ? false : throw new IOException($"{device.Path} cannot be locked: {Errno.Text(errno)}.", errno);
+        }
+        alone = new DeviceHandle(descriptor);
+        return true;
+    }
+
+    public Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync() => Task.FromResult<IReadOnlyList<(long, long)>>([(0, device.SizeBytes)]);
+
+    public Task ResizeAsync(long sizeBytes) => throw new IOException(
+        $"{device.Path} is a device: its size is determined by its volume group.");
+
+    public Task WhenWritesReturnedAsync() => device.WhenWritesReturnedAsync();
+
+    public void Dispose()
+    {
+        alone?.Dispose();
+        device.Dispose();
+    }
+}

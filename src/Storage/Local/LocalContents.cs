@@ -1,0 +1,75 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local;
+
+/// <summary>Brings contents into disks of a store and out of them.</summary>
+/// <remarks>What is read is a snapshot that nobody else sees, so a guest may go on writing: its copy is one moment of the disk, as after a power cut.</remarks>
+sealed class LocalContents(ILocalStore store, LocalPorts ports)
+{
+    readonly DiskSpace disks = new(ports.Files);
+
+    IVolumeImager Imager => field ??= ports.Imager(disks);
+
+    public async Task FillAsync(IVolumeDraft draft, VolumeNotes notes, ImageOrigin from, IProgress<double> progress, CancellationToken stop)
+    {
+        using var open = disks.Open(notes.Name, draft.Path, readOnly: false, notes.SizeBytes);
+        switch (from)
+        {
+            case ImageOrigin.FileOf { Source: var file }:
+                await Imager.Transfer.ImportAsync(file, open.Layer, null, () => true, progress, stop);
+                break;
+            case ImageOrigin.Sent { Upload: var upload }:
+                await using (var disk = await Imager.Transfer.OpenAsync(open.Layer, null, () => true, stop))
+                {
+                    await upload.RunAsync(disk, () => true, progress, stop);
+                }
+                break;
+            default:
+                throw new InvalidOperationException("unknown kind of external source");
+        }
+        await open.FlushAsync();
+    }
+
+    public Task ExportAsync(StoredVolume volume, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) => ReadAsync(volume, null, async (layer, _) =>
+    {
+        await Imager.Transfer.ExportAsync([layer], path, format, progress, stop);
+        return true;
+    });
+
+    /// <param name="since">A former state of the same disk, which nobody changes meanwhile.</param>
+    /// <param name="file">Gets a qcow2 with what differs.</param>
+    public Task ExportAsync(StoredVolume volume, StoredVolume since, Stream file, IProgress<double> progress, CancellationToken stop) => ReadAsync(volume, since, async (layer, data) =>
+    {
+        await DifferenceImage.WriteAsync(file, layer.SizeBytes, layer.Runs!, (at, buffer) => data.ReadAsync(at, buffer).AsTask(), progress, stop);
+        return true;
+    });
+
+    /// <param name="since">As for an export; null: none.</param>
+    public Task DownloadAsync(StoredVolume volume, StoredVolume? since, Download download, CancellationToken stop) => ReadAsync(volume, since, async (layer, _) =>
+    {
+        await using var disk = new KnownDisk(await Imager.Transfer.OpenAsync([layer], stop), layer.Runs!);
+        await download.RunAsync(disk, disk.SizeBytes, () => true, stop);
+        return true;
+    });
+
+    public Task<MeasureReply> MeasureAsync(StoredVolume volume, CancellationToken stop) => ReadAsync(volume, null, async (layer, _) =>
+        SizeRequirement.Of(volume.Notes.SizeBytes, await Imager.Content.MeasureAsync([layer], VolumeFormat.Cow, stop), GrowthPolicy.Default,
+            DomainLimits.ExtentBytes));
+
+    async Task<T> ReadAsync<T>(StoredVolume volume, StoredVolume? since, Func<ImageLayer, IDataDevice, Task<T>> act)
+    {
+        await using var moment = await store.SnapshotAsync(volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
+        using var open = disks.Open(volume.Name, moment.Path, readOnly: true, volume.Notes.SizeBytes);
+        // Of the snapshot: the volume itself may be written while its places are looked up.
+        var runs = await moment.RunsAsync(since);
+        return await act(open.Layer with { Runs = [.. runs.Select(run => new DiskRun(run.Start, run.Length, run.Kind == RunKind.Zero, run.Kind == RunKind.Same))] }, open.Data);
+    }
+}

@@ -1,0 +1,35 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Storage.Local.Sources.Cache;
+
+/// <summary>What a process that serves a template is to do, in a file: an address may have a password, and everybody sees the words of a command.</summary>
+/// <param name="Cache">The file that keeps what was read.</param>
+/// <param name="Socket">Where it is served.</param>
+sealed record CacheOrder(Guid Template, TemplateOrigin From, string Cache, string Socket)
+{
+    static readonly JsonSerializerOptions options = new(JsonSerializerDefaults.Web)
+    {
+        WriteIndented = true, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow, RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true,
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
+
+    public void Write(string path) =>
+        FileReplacement.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, options), UnixFileMode.UserRead | UnixFileMode.UserWrite, replace: true);
+
+    /// <exception cref="Refusal">It is not there, or no order.</exception>
+    public static CacheOrder Read(string path)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<CacheOrder>(File.ReadAllBytes(path), options) ?? throw new JsonException("it is empty");
+        }
+        catch (Exception bad) when (bad is JsonException or IOException or UnauthorizedAccessException)
+        {
+            throw Refusal.Invalid($"{path} does not specify which template to serve: "
+                + $"{bad.Message} 'spm volume activate' writes this file and starts this command itself.");
+        }
+    }
+}

@@ -1,0 +1,94 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Storage.Local.Templates;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local.Sources;
+
+/// <summary>A disk that can be read from somewhere, whatever its format is there.</summary>
+sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITemplatePieces
+{
+    const int PieceBytes = 4 << 20, InFlight = 4;
+
+    /// <summary>Zeros are left out in steps of this: smaller holes would tear the file into pieces.</summary>
+    const int HoleBytes = 64 << 10;
+
+    /// <summary>ENOSPC.</summary>
+    const int NoSpaceLeft = 28;
+
+    public long SizeBytes => LocalDescription.RoundSize(disk.SizeBytes);
+
+    public ITemplatePieces Pieces => this;
+
+    /// <summary>All that a server tells of its disk.</summary>
+    public string? Edition => $"{SizeBytes} bytes";
+
+    public async Task FillAsync(string path, IProgress<double> progress, CancellationToken stop)
+    {
+        var rising = new RisingProgress(progress);
+        using var target = files.Open(path, readOnly: false, SizeBytes);
+        var pieces = PiecesOf(await disk.RunsAsync(stop)).ToList();
+        var (done, all) = (0L, pieces.Sum(piece => (long)piece.Length));
+        await Parallel.ForEachAsync(pieces, new ParallelOptions { MaxDegreeOfParallelism = InFlight, CancellationToken = stop }, async (piece, ended) =>
+        {
+            // Whole blocks of the target; behind the disk's end there are zeros.
+            var buffer = new byte[LocalDescription.RoundSize(piece.Length)];
+            await disk.ReadAsync(piece.Start, buffer.AsMemory(0, piece.Length), ended);
+            try
+            {
+                await WriteAsync(target.Data, piece.Start, buffer);
+            }
+            catch (IOException failed) when (failed.HResult == NoSpaceLeft)
+            {
+                throw Refusal.NoSpace(
+                    $"there is no space left for {path}; the partial copy was discarded. Delete volumes, or enlarge their storage.");
+            }
+            rising.Report((double)Interlocked.Add(ref done, piece.Length) / all);
+        });
+        await target.Data.FlushAsync();
+        rising.Report(1);
+    }
+
+    public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)
+    {
+        var there = (int)Math.Clamp(disk.SizeBytes - offsetBytes, 0, buffer.Length);
+        await disk.ReadAsync(offsetBytes, buffer[..there], stop);
+        buffer.Span[there..].Clear();
+    }
+
+    public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => disk.RunsAsync(stop);
+
+    public ValueTask DisposeAsync() => disk.DisposeAsync();
+
+    /// <summary>What has data, in whole blocks: of two runs that share one, the second begins behind it.</summary>
+    IEnumerable<(long Start, int Length)> PiecesOf(IReadOnlyList<DiskRun> runs)
+    {
+        var next = 0L;
+        foreach (var run in runs.Where(run => !run.Zero))
+        {
+            var end = Math.Min(LocalDescription.RoundSize(run.Start + run.Length), disk.SizeBytes);
+            for (var at = Math.Max(run.Start / 4096 * 4096, next); at < end; at = next)
+            {
+                next = Math.Min(at + PieceBytes, end);
+                yield return (at, (int)(next - at));
+            }
+        }
+    }
+
+    static async Task WriteAsync(IDataDevice target, long offsetBytes, byte[] piece)
+    {
+        for (int from = 0, end; from < piece.Length; from = end)
+        {
+            var isData = HasData(piece, from);
+            for (end = Math.Min(from + HoleBytes, piece.Length); end < piece.Length && HasData(piece, end) == isData; end = Math.Min(end + HoleBytes, piece.Length))
+            {
+            }
+            if (isData)
+            {
+                await target.WriteAsync(offsetBytes + from, piece.AsMemory(from, end - from));
+            }
+        }
+    }
+
+    static bool HasData(byte[] piece, int from) => piece.AsSpan(from, Math.Min(HoleBytes, piece.Length - from)).ContainsAnyExcept((byte)0);
+}

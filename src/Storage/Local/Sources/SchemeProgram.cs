@@ -1,0 +1,90 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Qemu;
+
+namespace OvirtSpm.Storage.Local.Sources;
+
+/// <summary>A program of the host's administrator that reaches addresses of one scheme: <c>attach URI</c> prints where, <c>detach URI</c> takes it back.</summary>
+/// <remarks>It runs as root with what other people typed, so it is believed only where nobody but root can have put it.</remarks>
+sealed class SchemeProgram
+{
+    public const string UsualFolder = "/etc/spm/schemes";
+
+    static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    readonly TemplateAddress address;
+    readonly string program;
+    readonly TimeProvider clock;
+
+    SchemeProgram(TemplateAddress address, string program, TimeProvider clock) => (this.address, this.program, this.clock) = (address, program, clock);
+
+    /// <exception cref="Refusal">There is none for this scheme, or somebody else than root could have written it.</exception>
+    public static SchemeProgram For(TemplateAddress address, string folder, TimeProvider clock)
+    {
+        var program = $"{folder}/{address.Scheme}";
+        if (!File.Exists(program))
+        {
+            throw Refusal.Invalid($"'{address.Shown}' cannot be reached: file, nbd, nbd+unix and spm are built in, and there is no program {program} for '{address.Scheme}'.");
+        }
+        foreach (var path in (string[])[folder, program])
+        {
+            if (FileRights.WhyNotOnlyRoots(path) is { } why)
+            {
+                throw Refusal.Conflict($"refusing to run {program}: {path}: {why}. It runs as root, so both the program and its directory "
+                    + $"must be owned by root and writable only by root ('chown root {path}; chmod go-w {path}').");
+            }
+        }
+        return (File.GetUnixFileMode(program) & UnixFileMode.UserExecute) != 0 ? new SchemeProgram(address, program, clock)
+            : throw Refusal.Conflict($"{program} is not executable: run 'chmod +x {program}'.");
+    }
+
+    /// <returns>A path, or an address that begins with <c>nbd+unix:</c>.</returns>
+    /// <exception cref="Refusal">It failed, printed something else, or did not end in time. What it may have left is detached.</exception>
+    public async Task<string> AttachAsync(CancellationToken stop)
+    {
+        try
+        {
+            var place = await RunAsync("attach", stop);
+            return !place.Contains('\n', StringComparison.Ordinal) && (place.StartsWith('/') || place.StartsWith("nbd+unix:", StringComparison.Ordinal)) ? place
+                : throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} attach' printed {(place.Length == 0 ? "nothing" : $"'{address.Hide(place.ReplaceLineEndings(" "))}'")}. One line is expected, with a path or an address that begins with nbd+unix:.");
+        }
+        catch
+        {
+            await DetachAsync();
+            throw;
+        }
+    }
+
+    /// <returns>What went wrong; null when nothing did.</returns>
+    public async Task<string?> DetachAsync()
+    {
+        try
+        {
+            await RunAsync("detach", CancellationToken.None);
+            return null;
+        }
+        catch (Refusal refusal)
+        {
+            return refusal.Message;
+        }
+    }
+
+    async Task<string> RunAsync(string verb, CancellationToken stop)
+    {
+        using var limit = new CancellationTokenSource(Limit, clock);
+        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.", makesFiles: true);
+        var (answer, complaint) = (new CapturedOutput(process.StandardOutput), new CapturedOutput(process.StandardError));
+        // Its children are killed too: a mount that hangs would go on.
+        if (!await process.WaitOrKillAsync(stop, limit.Token, () => process.Kill(entireProcessTree: true)))
+        {
+            throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await SaidAsync(complaint)}.");
+        }
+        return process.ExitCode == 0 ? await answer.AllAsync(clock)
+            : throw Refusal.Unavailable(
+                $"{address.Shown} cannot be reached: '{program} {verb}' exited with {process.ExitCode}{await SaidAsync(complaint)}.");
+    }
+
+    async Task<string> SaidAsync(CapturedOutput complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said
+        ? $": {address.Hide(said)}"
+        : " and printed no error";
+}

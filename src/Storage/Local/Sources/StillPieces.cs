@@ -1,0 +1,30 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Storage.Local.Templates;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local.Sources;
+
+/// <summary>Pieces of a file that has to stay as it was when it was opened.</summary>
+/// <param name="shown">Its address, for people.</param>
+sealed class StillPieces(ITemplatePieces pieces, IImageFile file, string shown) : ITemplatePieces
+{
+    public long SizeBytes => pieces.SizeBytes;
+
+    public string? Edition => file.Edition ?? $"{SizeBytes} bytes";
+
+    public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)
+    {
+        await SourceReading.RunAsync(file, shown, async () =>
+        {
+            await pieces.ReadAsync(offsetBytes, buffer, stop);
+            return true;
+        }, stop);
+        if (file.HasChanged)
+        {
+            throw Refusal.Conflict($"{shown} was changed by another program after volumes began reading from it. "
+                + "Fetch it again under a new name, and create the volumes from that.");
+        }
+    }
+
+    public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => pieces.RunsAsync(stop);
+}

@@ -1,0 +1,56 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Storage.Local.Sources;
+
+/// <summary>The address of a template as a person typed it, in its parts (RFC 3986).</summary>
+/// <param name="Typed">All of it, with passwords.</param>
+/// <param name="User">What stands before the host's <c>@</c>; empty where nothing does.</param>
+/// <param name="TypedPath">With <c>%20</c> for a blank.</param>
+sealed partial record TemplateAddress(string Typed, string Scheme, string User, string Host, int? Port, string TypedPath, string Query)
+{
+    const string Hidden = "***";
+
+    /// <exception cref="Refusal">It is none.</exception>
+    public static TemplateAddress Parse(string typed) => TryParse(typed) ?? throw Refusal.Invalid(
+        $"'{Show(typed)}' is not a template address: use SCHEME://HOST/PATH, such as file:///PATH, nbd://HOST/EXPORT or spm://HOST/VOLUME. "
+            + "Write '#' as %23, and in a password '/' as %2F, '?' as %3F and '@' as %40.");
+
+    /// <summary>For people: without passwords, whatever it is.</summary>
+    public static string Show(string typed) => TryParse(typed) is { } address ? address.Shown
+        // Where its parts are is not known: a password may be anywhere.
+        : typed.AsSpan().IndexOfAny('@', '?') >= 0 ? $"{typed[..Math.Max(typed.IndexOf(':', StringComparison.Ordinal), 0)]}:{Hidden}" : typed;
+
+    public string Path => Uri.UnescapeDataString(TypedPath);
+
+    public string Shown => $"{Scheme}:{(Typed.AsSpan(Scheme.Length + 1).StartsWith("//") ? "//" : "")}{(User.Length > 0 ? Hidden + "@" : "")}{Host}{(Port is { } port ? $":{port}" : "")}{TypedPath}{(Query.Length == 0 ? "" : IsPlain(Scheme) ? "?" + Query : "?" + Hidden)}";
+
+    /// <summary>Takes out of what a program said what it should not have repeated.</summary>
+    public string Hide(string said)
+    {
+        string[] parts = [User, User[(User.IndexOf(':', StringComparison.Ordinal) + 1)..], .. IsPlain(Scheme) ? [] : Query.Split('&').Select(part => part[(part.IndexOf('=', StringComparison.Ordinal) + 1)..])];
+        return parts.SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }).Where(part => part.Length > 0).Distinct().OrderByDescending(part => part.Length)
+            .Aggregate(said.Replace(Typed, Shown, StringComparison.Ordinal), (text, secret) => text.Replace(secret, Hidden, StringComparison.Ordinal));
+    }
+
+    /// <summary>None of them has a password behind its question mark.</summary>
+    static bool IsPlain(string scheme) => scheme is "file" or "nbd" or "nbd+unix";
+
+    static TemplateAddress? TryParse(string typed)
+    {
+        var parts = Parts().Match(typed);
+        string Part(string name) => parts.Groups[name].Value;
+        if (!parts.Success || typed.Any(char.IsControl))
+        {
+            return null;
+        }
+        int? port = Part("port") is { Length: > 0 } digits ? ushort.TryParse(digits, CultureInfo.InvariantCulture, out var number) ? number : -1 : null;
+        // USER:12/34@HOST: a password with a slash that looks like a port and a path.
+        return port == -1 || (port is not null && !IsPlain(Part("scheme")) && Part("user").Length == 0 && Part("path").Contains('@', StringComparison.Ordinal)) ? null
+            : new TemplateAddress(typed, Part("scheme"), Part("user"), Part("host"), port, Part("path"), Part("query"));
+    }
+
+    [GeneratedRegex(@"\A(?<scheme>[a-z][a-z0-9+-]*):(//((?<user>[^/?#]*)@)?(?<host>\[[^/?#@\]]+\]|[^/?#:@\[\]]*)(:(?<port>[0-9]+))?(?=[/?]|\z)|(?!//))(?<path>[^?#]*)(\?(?<query>[^#]*))?\z", RegexOptions.ExplicitCapture)]
+    private static partial Regex Parts();
+}

@@ -1,0 +1,30 @@
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local.Sources.Trees;
+
+/// <summary>An archive as it lies there, from its first byte to its last; tells how much of it was read.</summary>
+/// <param name="shown">Its address, for people.</param>
+sealed class PackedStream(IImageFile file, string shown, IProgress<double> progress) : ForwardStream
+{
+    long at;
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var piece = buffer[..(int)Math.Min(buffer.Length, file.SizeBytes - at)];
+        if (!piece.IsEmpty)
+        {
+            try
+            {
+                await file.ReadAsync(at, piece);
+            }
+            catch (IOException failed)
+            {
+                throw SourceReading.EndedEarly(shown, failed.Message);
+            }
+            at += piece.Length;
+            progress.Report((double)at / file.SizeBytes);
+        }
+        return piece.Length;
+    }
+}

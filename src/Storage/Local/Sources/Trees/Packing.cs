@@ -1,0 +1,25 @@
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local.Sources.Trees;
+
+/// <summary>How an archive is packed, and what unpacks it.</summary>
+sealed record Packing(string Program, string Package)
+{
+    const int LongestMark = 6;
+
+    /// <summary>By its first bytes: gzip (RFC 1952), xz (its file format), zstd (RFC 8878).</summary>
+    /// <returns>Null when it is not.</returns>
+    public static async Task<Packing?> OfAsync(IImageFile file)
+    {
+        var mark = new byte[Math.Min(LongestMark, file.SizeBytes)];
+        await file.ReadAsync(0, mark);
+        return mark switch
+        {
+            [0x1F, 0x8B, ..] => new("gzip", "gzip"),
+            [0xFD, 0x37, 0x7A, 0x58, 0x5A, 0x00] => new("xz", "xz-utils"),
+            // The second one is skipped; tools that pack in parallel begin with it.
+            [0x28, 0xB5, 0x2F, 0xFD, ..] or [>= 0x50 and <= 0x5F, 0x2A, 0x4D, 0x18, ..] => new("zstd", "zstd"),
+            _ => null,
+        };
+    }
+}

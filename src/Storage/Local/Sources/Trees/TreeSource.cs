@@ -1,0 +1,109 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Storage.Local.Templates;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Storage.Local.Sources.Trees;
+
+/// <summary>The root file system of a container, from an archive that is read once.</summary>
+/// <remarks>
+/// Tar makes the files, because it knows owners, attributes and links; each of them is judged here before tar hears of it. What unpacks the
+/// stream reads bytes of strangers, so it runs as the user who owns nothing.
+/// </remarks>
+/// <param name="shown">The archive's address, for people.</param>
+sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimeProvider clock) : ITemplateSource
+{
+    const int PieceBytes = 1 << 20;
+
+    /// <summary>In tar's words.</summary>
+    const string Full = "No space left on device";
+
+    static readonly string[] unpack = ["-x", "-f", "-", "--numeric-owner", "--same-owner", "--preserve-permissions", "--acls", "--xattrs", "--xattrs-include=*"];
+
+    public long SizeBytes => 0;
+
+    public async Task FillAsync(string path, IProgress<double> progress, CancellationToken stop)
+    {
+        var packed = new PackedStream(file, shown, new RisingProgress(progress));
+        var packing = await Packing.OfAsync(file);
+        await using var unpacker = packing is null ? null : new PipeTool(packing.Program, packing.Package, ["-dc"], clock);
+        await using var tar = new PipeTool("tar", "tar", [.. unpack, "-C", path], clock, makesFiles: true);
+        using var cut = stop.Register(() =>
+        {
+            unpacker?.Kill();
+            tar.Kill();
+        });
+        var feeding = unpacker is null ? Task.CompletedTask : FeedAsync(packed, unpacker, stop);
+        try
+        {
+            if (await CopyAsync(unpacker?.Output ?? packed, unpacker, tar, feeding, stop) is { } why)
+            {
+                throw new Refusal(why.Contains(Full, StringComparison.Ordinal) ? RefusalCode.NoSpace : RefusalCode.Conflict,
+                    $"cannot use {shown} as a tree: {why}. Nothing was kept.");
+            }
+        }
+        finally
+        {
+            // Nobody reads the file any more when it is closed.
+            unpacker?.Kill();
+            await Task.WhenAny(feeding);
+        }
+        await HostTool.RunAsync("coreutils", "sync", "-f", path);
+    }
+
+    /// <returns>A clause about the archive: why it is not taken; null when all of it is there.</returns>
+    async Task<string?> CopyAsync(Stream from, PipeTool? unpacker, PipeTool tar, Task feeding, CancellationToken stop)
+    {
+        var archive = new ArchivePipe(from, tar.Input);
+        string? why;
+        try
+        {
+            why = await ArchiveCopy.RunAsync(archive, new TreeRules(allowDevices), stop);
+            if (why is not null)
+            {
+                return why;
+            }
+            // Behind the archive's end stands the sum of what was packed.
+            await from.CopyToAsync(Stream.Null, PieceBytes, stop);
+        }
+        catch (Exception failed) when (archive.IsRefused || archive.HasEnded || failed is InvalidDataException)
+        {
+            why = archive.HasEnded ? "it is truncated. Copy or download it again"
+                : $"it is not an archive, or is damaged ({failed.Message.TrimEnd('.')}); tar, tar.gz, tar.xz and tar.zst are supported";
+        }
+        if (why is null || archive.HasEnded)
+        {
+            // What could not be read counts more than what was missing then.
+            await feeding;
+            why = unpacker is not null && await unpacker.EndAsync(stop) is { } damage
+                ? $"it is damaged or truncated: {damage}. Copy or download it again" : why;
+        }
+        return (why is null || archive.IsRefused) && await tar.EndAsync(stop) is { } complaint ? $"tar could not unpack it: {complaint}" : why;
+    }
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    static async Task FeedAsync(PackedStream packed, PipeTool unpacker, CancellationToken stop)
+    {
+        var buffer = new byte[PieceBytes];
+        try
+        {
+            while (await packed.ReadAsync(buffer, stop) is > 0 and var count)
+            {
+                try
+                {
+                    await unpacker.Input.WriteAsync(buffer.AsMemory(0, count), stop);
+                }
+                catch (IOException)
+                {
+                    // It says itself why it takes no more.
+                    return;
+                }
+            }
+        }
+        finally
+        {
+            await unpacker.Input.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,78 @@
+namespace OvirtSpm.Storage.Local.Templates;
+
+/// <summary>One copy that several wait for. It begins with the first of them, and is given up with the last.</summary>
+sealed class SharedFetch(Func<IProgress<double>, CancellationToken, Task<StoredVolume>> copy) : IProgress<double>
+{
+    readonly Lock gate = new();
+    readonly List<IProgress<double>> waiting = [];
+    readonly CancellationTokenSource stop = new();
+    Task<StoredVolume>? running;
+    double done;
+    bool isGivenUp;
+
+    public bool HasEnded
+    {
+        get
+        {
+            lock (gate)
+            {
+                return isGivenUp || running is { IsCompleted: true };
+            }
+        }
+    }
+
+    /// <returns>Null: all who waited have gone, and nobody joins any more.</returns>
+    public async Task<StoredVolume?> JoinAsync(IProgress<double> progress, CancellationToken ended)
+    {
+        Task<StoredVolume> mine;
+        lock (gate)
+        {
+            if (isGivenUp)
+            {
+                return null;
+            }
+            waiting.Add(progress);
+            progress.Report(done);
+            mine = running ??= RunAsync();
+        }
+        try
+        {
+            return await mine.WaitAsync(ended);
+        }
+        finally
+        {
+            await LeaveAsync(progress, mine);
+        }
+    }
+
+    public void Report(double value)
+    {
+        lock (gate)
+        {
+            done = value;
+            waiting.ForEach(one => one.Report(value));
+        }
+    }
+
+    async Task<StoredVolume> RunAsync()
+    {
+        await Task.Yield(); // the first caller holds the gate
+        return await copy(this, stop.Token);
+    }
+
+    /// <summary>The last one waits until nothing half-made is left.</summary>
+    async Task LeaveAsync(IProgress<double> progress, Task<StoredVolume> copying)
+    {
+        lock (gate)
+        {
+            waiting.Remove(progress);
+            if (waiting.Count > 0 || copying.IsCompleted)
+            {
+                return;
+            }
+            isGivenUp = true;
+        }
+        stop.Cancel();
+        await copying.ContinueWith(_ => { }, TaskContinuationOptions.ExecuteSynchronously);
+    }
+}

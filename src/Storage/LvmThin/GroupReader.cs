@@ -1,0 +1,116 @@
+using System.Text.Json;
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.LvmMetadata;
+using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.LvmMetadata.Store;
+
+namespace OvirtSpm.Storage.LvmThin;
+
+/// <summary>Reads a volume group of this host from its devices: lvm2 is asked once where they are, and whether it would work on the group.</summary>
+/// <remarks>So whatever else changes the group is seen at the next look, which costs two reads.</remarks>
+sealed class GroupReader : IDisposable
+{
+    const string Package = "lvm2";
+
+    readonly SemaphoreSlim gate = new(1);
+    List<DirectBlockDevice> devices = [];
+    IReadOnlyList<IPvArea> areas = [];
+    VolumeGroupRead? last;
+
+    GroupReader(string name) => Name = name;
+
+    public string Name { get; }
+
+    /// <exception cref="Refusal">lvm2 does not know the group, or would not work on it.</exception>
+    public static async Task<GroupReader> OpenAsync(string name)
+    {
+        var reader = new GroupReader(name);
+        await reader.FindDevicesAsync();
+        return reader;
+    }
+
+    public async Task<VolumeGroup> ReadAsync()
+    {
+        await gate.WaitAsync();
+        try
+        {
+            if (last?.Group is { } known && !await MetadataReader.PollAsync(areas, last))
+            {
+                return known;
+            }
+            if (await TryReadAsync() is { } group)
+            {
+                return group;
+            }
+            // Its devices were exchanged, as pvmove and vgreduce do.
+            await FindDevicesAsync();
+            return await TryReadAsync()
+                ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "
+                    + $"Run 'vgck {Name}' for lvm2's diagnosis.");
+        }
+        finally
+        {
+            gate.Release();
+        }
+    }
+
+    public void Dispose()
+    {
+        devices.ForEach(device => device.Dispose());
+        gate.Dispose();
+    }
+
+    async Task<VolumeGroup?> TryReadAsync()
+    {
+        last = await MetadataReader.ReadAsync(areas, othersElsewhere: true);
+        return last.Group is { } group && group.Name == Name ? group : null;
+    }
+
+    async Task FindDevicesAsync()
+    {
+        if (GroupRules.NameProblem(Name) is { } problem)
+        {
+            throw Refusal.Invalid($"vg:{Name}: {problem}.");
+        }
+        var (code, output, complaint) = await HostTool.AskAsync(Package, "vgs", "--reportformat", "json", "-o", "vg_exported,vg_partial,vg_lock_type,pv_name", Name);
+        if (code != 0)
+        {
+            throw Refusal.NotFound($"vg:{Name}: {complaint.Split('\n', StringSplitOptions.TrimEntries).FirstOrDefault(line => !line.StartsWith("WARNING", StringComparison.Ordinal))}. 'vgs' lists the groups of this host.");
+        }
+        using var report = JsonDocument.Parse(output);
+        var rows = report.RootElement.GetProperty("report")[0].GetProperty("vg").EnumerateArray().ToList();
+        string Of(string field) => rows.Select(row => row.GetProperty(field).GetString()).FirstOrDefault(text => !string.IsNullOrEmpty(text)) ?? "";
+        if (Of("vg_exported").Length > 0)
+        {
+            throw Refusal.Conflict($"volume group {Name} is exported: import it on this host with 'vgimport {Name}'.");
+        }
+        if (Of("vg_partial").Length > 0)
+        {
+            throw Refusal.Conflict(
+                $"volume group {Name} is partial: one of its devices is missing. Connect it, or run 'vgreduce --removemissing {Name}'.");
+        }
+        if (Of("vg_lock_type") is { Length: > 0 } and not "none" and var type)
+        {
+            throw Refusal.Conflict(
+                $"volume group {Name} has lock type {type}: it is shared by several hosts. Specify a group that only this host uses.");
+        }
+        devices.ForEach(device => device.Dispose());
+        devices = [.. rows.Select(row => row.GetProperty("pv_name").GetString()!).Distinct().Select(Open)];
+        areas = [.. devices.Select(device => new PvArea(device.OpenLane("metadata", threads: 1)))];
+        last = null;
+    }
+
+    static DirectBlockDevice Open(string path)
+    {
+        try
+        {
+            return DirectBlockDevice.Open(path, readOnly: true);
+        }
+        catch (DeviceRefusedException refused)
+        {
+            throw Refusal.Unavailable(refused.Message);
+        }
+    }
+}

@@ -1,0 +1,249 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.DataPath.Nbd.Client;
+using OvirtSpm.Storage.Local;
+using OvirtSpm.Storage.Local.Templates;
+
+namespace OvirtSpm.Storage.LvmThin.Linked;
+
+/// <summary>Volumes that are used before their template was fetched.</summary>
+/// <remarks><code>
+/// template's server ◀─ a process of ours that keeps what was read ◀─ /dev/nbdN ◀─ the volume's map ◀─ guest
+/// </code>
+/// Made from left to right and taken away from right to left. Each part is named for what it belongs to, so whoever comes after a crash goes on.
+/// Stock lvm2 must not activate such a volume by itself: it would read zeros where the template belongs. Hence its flag "skip activation".
+/// </remarks>
+sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
+{
+    /// <summary>A killed process comes back by itself; this is for one that could not.</summary>
+    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>Attaching one volume must not meet the end of another one's template.</summary>
+    readonly SemaphoreSlim alone = new(1);
+
+    LinkedMaps Maps => new(store.Kernel);
+
+    public static string PathOf(Guid volume) => $"/dev/mapper/{LinkedMaps.NameOf(volume)}";
+
+    public string? EditionOf(Guid template) => templates.EditionOf(template);
+
+    /// <returns>The template, with the size of its disk.</returns>
+    public async Task<StoredVolume> ReachAsync(StoredVolume template, CancellationToken stop)
+    {
+        if (template.Notes.Content != VolumeContent.Disk)
+        {
+            throw Refusal.Unsupported($"{LocalDescription.Called(template.Notes)} is a directory tree, not a disk.");
+        }
+        await alone.WaitAsync(stop);
+        try
+        {
+            await using var client = await NbdClient.ConnectAsync(await templates.ServeAsync(template.Notes, stop), template.Name, stop);
+            return template with { Notes = template.Notes with { SizeBytes = client.SizeBytes } };
+        }
+        finally
+        {
+            alone.Release();
+        }
+    }
+
+    /// <summary>As a crash left it, or whole already.</summary>
+    /// <returns>The path for guests.</returns>
+    public async Task<string> AttachAsync(ThinGroup group, ThinVolume volume, bool readOnly)
+    {
+        var what = $"cannot activate volume {LocalDescription.Called(volume.Notes)}";
+        await alone.WaitAsync();
+        try
+        {
+            var device = await ConnectAsync(group, volume, CancellationToken.None);
+            await store.Lvm.RunAsync(what, "lvchange", "-ay", "-K", store.NameOf(volume));
+            return Maps.Make(volume.Notes.Uuid, group.MapOf(volume.Logical), group.PoolMap, device, volume.Logical.SizeBytes, readOnly);
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            await ReleaseAsync();
+            throw failed as Refusal ?? Refusal.Unavailable($"{what}: {failed.Message}");
+        }
+        finally
+        {
+            alone.Release();
+        }
+    }
+
+    public async Task DetachAsync(ThinGroup group, ThinVolume volume)
+    {
+        await alone.WaitAsync();
+        try
+        {
+            if (!await TryUnmapAsync(group, volume))
+            {
+                throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by "
+                    + $"{UserOf(group, volume) ?? "a program"}. Stop that first.");
+            }
+            await ReleaseAsync();
+        }
+        finally
+        {
+            alone.Release();
+        }
+    }
+
+    /// <returns>As a clause; null: nobody has it open.</returns>
+    public string? UserOf(ThinGroup group, ThinVolume volume) => Maps.Find(group.MapOf(volume.Logical)) is { OpenCount: > 0 } map ? DeviceUsers.Describe(map.Number) : null;
+
+    /// <summary>After its volume became larger.</summary>
+    public async Task ResizeAsync(ThinGroup group, ThinVolume volume)
+    {
+        if (Maps.Find(group.MapOf(volume.Logical)) is { } map)
+        {
+            await AttachAsync(group, volume, map.ReadOnly);
+        }
+    }
+
+    /// <summary>Writes into a volume what it still reads from its template. lvm2 and everybody else may use it then.</summary>
+    /// <remarks>Killed in between it is still linked, and reads the same: what was written is its own now.</remarks>
+    public async Task UnlinkAsync(ThinGroup group, ThinVolume volume, IProgress<double> progress, CancellationToken stop)
+    {
+        await store.Pool.ReadyAsync($"volume {LocalDescription.Called(volume.Notes)} is still linked");
+        var path = await AttachAsync(group, volume, readOnly: false);
+        // The template may need more than the pool has, and a command has no node that looks after it.
+        using var copied = new CancellationTokenSource();
+        var tending = store.Pool.TendAsync(copied.Token);
+        try
+        {
+            var own = await new ThinExtents(store, group).CompareAsync(volume, null, volume.Logical.SizeBytes);
+            await TemplateCopy.WriteAsync(path, volume.Logical.SizeBytes, store.Pool.StateOf(group)!.ChunkBytes, own, progress, stop);
+        }
+        catch (IOException failed)
+        {
+            throw Refusal.Unavailable($"volume {LocalDescription.Called(volume.Notes)} is still linked, because its template was not "
+                + $"copied completely: {failed.Message} Make sure that the template's source is reachable and the pool has free space, "
+                + "then try again.");
+        }
+        finally
+        {
+            await copied.CancelAsync();
+            await tending;
+            await DetachAsync(group, volume);
+        }
+        var (linked, free) = (ThinTags.Of(volume.Notes), ThinTags.Of(volume.Notes with { IsLinked = false, Edition = null }));
+        // One commit: without the flag lvm2 maps it by itself, and that map must not be one that still needs the template.
+        await store.Lvm.RunAsync($"{store.NameOf(volume)} stays linked", "lvchange", ["-kn", .. Lvm.Remove(linked.Except(free)), store.NameOf(volume)]);
+        await store.Lvm.RunAsync($"{store.NameOf(volume)} is independent of its template, but not mapped", "lvchange", "-ay", store.NameOf(volume));
+    }
+
+    /// <summary>What a crash or the end of this host's programs left: volumes in use go on reading, and what has no volume above it goes.</summary>
+    public async Task TidyAsync(ThinGroup group, Func<Guid, bool> isUsed)
+    {
+        try
+        {
+            foreach (var volume in group.Finished.Where(volume => volume.Notes.IsLinked && !isUsed(volume.Notes.Uuid)))
+            {
+                if (store.Kernel.Find(group.MapOf(volume.Logical)) is not null)
+                {
+                    await TryUnmapAsync(group, volume);
+                }
+            }
+            await ReconnectAsync(group, CancellationToken.None);
+            await ReleaseAsync();
+        }
+        catch (Exception later) when (later is Refusal or IOException)
+        {
+            // The domain opens all the same; whoever activates such a volume is told what is wrong.
+        }
+    }
+
+    /// <summary>Until it is stopped: guests that read from a process that was killed get another one.</summary>
+    public async Task TendAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!stop.IsCancellationRequested && NbdDevices.List(templates.Sockets).Any(device => device.IsUsed))
+            {
+                await LookAfterAsync(stop);
+            }
+        }
+    }
+
+    /// <summary>Takes away what was read of a template that is forgotten.</summary>
+    public Task ForgetAsync(Guid template) => templates.ForgetAsync(template);
+
+    async Task LookAfterAsync(CancellationToken stop)
+    {
+        await alone.WaitAsync(CancellationToken.None);
+        try
+        {
+            await ReconnectAsync(await store.LookAsync(), stop);
+        }
+        catch (Exception later) when (later is Refusal or IOException)
+        {
+            // The group cannot be read now; the next look tries again.
+        }
+        finally
+        {
+            alone.Release();
+        }
+    }
+
+    async Task ReconnectAsync(ThinGroup group, CancellationToken stop)
+    {
+        foreach (var volume in group.Finished.Where(volume => volume.Notes.IsLinked && Maps.Find(group.MapOf(volume.Logical)) is not null).DistinctBy(volume => volume.Notes.Origin))
+        {
+            try
+            {
+                await ConnectAsync(group, volume, stop);
+            }
+            catch (Exception later) when (later is Refusal or IOException or OperationCanceledException)
+            {
+                // Guests wait; the next look tries again.
+            }
+        }
+    }
+
+    async Task<string> ConnectAsync(ThinGroup group, ThinVolume volume, CancellationToken stop)
+    {
+        var template = TemplateOf(group, volume);
+        var socket = await templates.ServeAsync(template, stop);
+        if (volume.Notes.Edition is { } wanted && EditionOf(template.Uuid) is { } found && found != wanted)
+        {
+            // What was kept of it was lost, and the address has another image: the guest's writes would lie over that.
+            if (!group.Finished.Any(other => other.Notes.Origin == template.Uuid && other.Notes.Edition == found))
+            {
+                await templates.ForgetAsync(template.Uuid);
+            }
+            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} was created from a different image than the one now at "
+                + $"its template's address ({wanted}, not {found}). Restore the original image.");
+        }
+        return await NbdDevices.ConnectAsync(socket, template.Name, stop);
+    }
+
+    /// <summary>lvm2's own map, too: whoever read that would find zeros.</summary>
+    /// <returns>False: somebody has it open, and all stays.</returns>
+    async Task<bool> TryUnmapAsync(ThinGroup group, ThinVolume volume)
+    {
+        if (!Maps.TryRemove(volume.Notes.Uuid, group.MapOf(volume.Logical)))
+        {
+            return false;
+        }
+        await store.Lvm.RunAsync($"cannot remove lvm2's map of {store.NameOf(volume)}", "lvchange", "-an", store.NameOf(volume));
+        return true;
+    }
+
+    /// <summary>Ends what no volume reads from any more.</summary>
+    async Task ReleaseAsync()
+    {
+        var devices = NbdDevices.List(templates.Sockets);
+        foreach (var (socket, _) in devices.Where(device => !device.IsUsed))
+        {
+            await NbdDevices.DisconnectAsync(socket);
+        }
+        foreach (var socket in templates.Running().Except(devices.Where(device => device.IsUsed).Select(device => device.SocketPath)))
+        {
+            await templates.StopAsync(Guid.Parse(Path.GetFileNameWithoutExtension(socket)));
+        }
+    }
+
+    static VolumeNotes TemplateOf(ThinGroup group, ThinVolume volume) =>
+        group.Finished.Select(one => one.Notes).Concat(ThinTags.ParseKnown(group.Pool.Tags)).FirstOrDefault(notes => notes.Uuid == volume.Notes.Origin && notes.From is not null)
+            ?? throw Refusal.Damaged($"volume {LocalDescription.Called(volume.Notes)} reads from template {volume.Notes.Origin}, "
+                + $"which is no longer registered: add it again with 'spm template add --uuid {volume.Notes.Origin}'.");
+}

@@ -1,0 +1,121 @@
+using System.Globalization;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Storage.Local;
+
+namespace OvirtSpm.Storage.LvmThin;
+
+/// <summary>What is said of a volume, as tags of its logical volume: they change in the same commit, and <c>vgcfgrestore</c> brings them back with it.</summary>
+/// <remarks>
+/// <code>
+/// SPM_THIN_UUID            on the group: it has this domain
+/// SPM_POOL_UUID            on the domain's thin pool
+/// SPM_KNOWN_UUID/TAG       on the pool: a tag of a volume that is only known
+/// SPM_VOLUME_UUID          on a volume of ours
+/// SPM_UNFINISHED           nobody sees it yet
+/// SPM_EDITION=TEXT         of a linked volume: what its template was when it was made
+/// SPM_TURN=2               of two finished ones with one uuid the higher counts
+/// SPM_ALIAS=web&amp;32&amp;7       a value, coded as oVirt does; a long one goes on in SPM_ALIAS.2=
+/// </code>
+/// </remarks>
+static class ThinTags
+{
+    public const string Domain = "SPM_THIN_", Pool = "SPM_POOL_", Volume = "SPM_VOLUME_", Known = "SPM_KNOWN_", Unfinished = "SPM_UNFINISHED";
+
+    const string Ours = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN", Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
+        Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", Edition = "EDITION";
+
+    /// <summary>lvm2 allows more in some versions, and says so in none.</summary>
+    const int LongestValue = 900;
+
+    public static IReadOnlyList<string> Of(VolumeNotes notes)
+    {
+        List<string> tags = [Volume + notes.Name];
+        Add(tags, Alias, notes.Alias);
+        Add(tags, Description, notes.Description);
+        Add(tags, Created, notes.Created.UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
+        Add(tags, Origin, notes.Origin == Guid.Empty ? null : $"{notes.Origin}");
+        Add(tags, From, notes.From?.Uri);
+        Add(tags, Format, notes.From?.Format);
+        Add(tags, Edition, notes.Edition);
+        AddIf(tags, Template, notes.IsTemplate);
+        AddIf(tags, Whole, notes.IsWhole);
+        AddIf(tags, Resets, notes.Resets);
+        AddIf(tags, Linked, notes.IsLinked);
+        AddIf(tags, AllowDevices, notes.From is { AllowDevices: true });
+        return tags;
+    }
+
+    /// <param name="sizeBytes">What it has.</param>
+    /// <returns>Null: it is none of ours.</returns>
+    public static VolumeNotes? Parse(IReadOnlyCollection<string> tags, long sizeBytes) => IdOf(tags, Volume) is not { } uuid ? null : new VolumeNotes(uuid, VolumeContent.Disk, sizeBytes)
+    {
+        Alias = ValueOf(tags, Alias),
+        Description = ValueOf(tags, Description),
+        Created = DateTimeOffset.TryParse(ValueOf(tags, Created), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var created) ? created : default,
+        Origin = Guid.TryParse(ValueOf(tags, Origin), out var origin) ? origin : Guid.Empty,
+        IsTemplate = tags.Contains(Template),
+        IsWhole = tags.Contains(Whole),
+        Resets = tags.Contains(Resets),
+        IsLinked = tags.Contains(Linked),
+        Edition = ValueOf(tags, Edition),
+        From = ValueOf(tags, From) is { } uri ? new TemplateOrigin(uri, ValueOf(tags, Format) ?? "raw", tags.Contains(AllowDevices)) : null,
+    };
+
+    /// <summary>Of a volume that is only known.</summary>
+    public static IReadOnlyList<string> OfKnown(VolumeNotes notes)
+    {
+        List<string> tags = [.. Of(notes)];
+        Add(tags, Size, notes.SizeBytes == 0 ? null : notes.SizeBytes.ToString(CultureInfo.InvariantCulture));
+        return [.. tags.Select(tag => $"{Known}{notes.Uuid}/{tag}")];
+    }
+
+    /// <param name="tags">Of the pool.</param>
+    public static IReadOnlyList<VolumeNotes> ParseKnown(IEnumerable<string> tags) =>
+    [
+        .. tags.Where(tag => tag.StartsWith(Known, StringComparison.Ordinal) && tag.Contains('/')).GroupBy(tag => tag[..tag.IndexOf('/')], tag => tag[(tag.IndexOf('/') + 1)..])
+            .Select(its => Parse([.. its], long.TryParse(ValueOf([.. its], Size), out var size) ? size : 0)).OfType<VolumeNotes>(),
+    ];
+
+    /// <summary>Those of the pool that say this of a volume.</summary>
+    public static IEnumerable<string> KnownOf(IEnumerable<string> tags, Guid volume) => tags.Where(tag => tag.StartsWith($"{Known}{volume}/", StringComparison.Ordinal));
+
+    public static Guid? IdOf(IEnumerable<string> tags, string prefix) =>
+        tags.Where(tag => tag.StartsWith(prefix, StringComparison.Ordinal)).Select(tag => Guid.TryParseExact(tag[prefix.Length..], "D", out var uuid) ? uuid : (Guid?)null).FirstOrDefault();
+
+    public static string OfTurn(int turn) => $"{Ours}{Turn}={turn}";
+
+    /// <returns>0 for one that never took another one's place.</returns>
+    public static int TurnOf(IReadOnlyCollection<string> tags) => int.TryParse(ValueOf(tags, Turn), out var turn) ? turn : 0;
+
+    public static void Add(ICollection<string> tags, string key, string? value)
+    {
+        var coded = DomainTag.Encode(value ?? "");
+        for (var (at, part) = (0, 1); at < coded.Length; at += LongestValue, part++)
+        {
+            tags.Add($"{Ours}{key}{(part == 1 ? "" : $".{part}")}={coded[at..Math.Min(at + LongestValue, coded.Length)]}");
+        }
+    }
+
+    /// <returns>Null: nothing is said, or it cannot be read.</returns>
+    public static string? ValueOf(IReadOnlyCollection<string> tags, string key)
+    {
+        var coded = "";
+        for (var part = 1; ; part++)
+        {
+            var prefix = $"{Ours}{key}{(part == 1 ? "" : $".{part}")}=";
+            if (tags.FirstOrDefault(tag => tag.StartsWith(prefix, StringComparison.Ordinal)) is not { } tag)
+            {
+                return coded.Length > 0 && DomainTag.TryDecode(coded, out var value) ? value : null;
+            }
+            coded += tag[prefix.Length..];
+        }
+    }
+
+    static void AddIf(List<string> tags, string tag, bool isSo)
+    {
+        if (isSo)
+        {
+            tags.Add(tag);
+        }
+    }
+}

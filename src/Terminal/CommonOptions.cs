@@ -1,0 +1,63 @@
+using System.CommandLine;
+using OvirtSpm.Api.Client;
+
+namespace OvirtSpm.Terminal;
+
+/// <summary>Options that mean the same on every verb.</summary>
+static class CommonOptions
+{
+    /// <summary>What may stand for a domain: it says of which kind it is.</summary>
+    public const string Place = "its LUN (a block device, a file used as one, or wwid:NAME), its directory, or vg:NAME";
+
+    public static Option<string> Lun() => new("--lun", "--domain") { Description = "access the domain directly, without a node: " + Place };
+
+    public static Option<string[]> Devices(string what) => new("--device")
+    {
+        Description = what + ": a path, a directory, or a pattern; may be repeated",
+        DefaultValueFactory = _ => [],
+    };
+
+    public static Option<string> Url() => new("--url")
+    {
+        Description = "a node of the pool, e.g. 192.0.2.1:7400; defaults to SPM_URL, then to this host's node",
+    };
+
+    public static Option<string> On() => new("--on")
+    {
+        Description = "name or host id of the target host, if it is not the one that receives the request",
+    };
+
+    public static Option<int?> SectorSize() => new("--sector-size") { Description = "for a file: 512 (default) or 4096" };
+
+    public static Option<bool> Json() => new("--json") { Description = "print JSON; errors go to stderr as JSON, with their code" };
+
+    public static Option<bool> Wait() => new("--wait")
+    {
+        Description = "with --domain: if the SPM appears dead, wait until it is proven dead and take over",
+    };
+
+    public static Option<bool> WaitForDead() => new("--wait")
+    {
+        Description = "if a host in the domain appears dead, wait until it is proven dead",
+    };
+
+    /// <summary>The node to ask: what --url says, or SPM_URL, or the one of this host.</summary>
+    public static string UrlOf(ParseResult parsed, Option<string> url)
+    {
+        if ((parsed.GetValue(url) ?? Environment.GetEnvironmentVariable("SPM_URL")) is { Length: > 0 } given)
+        {
+            return TypedAddress.Parse(given);
+        }
+        var local = LocalNode.Url();
+        Failures.AdviseWhenSilent(local, "That is this host's node. Specify another with --url or SPM_URL; many commands can also access "
+            + "the domain directly, with --domain.");
+        return local;
+    }
+
+    /// <summary>Where a verb works: on the domain itself where --domain names one, else through a node.</summary>
+    public static (string? Lun, string? Url) Target(ParseResult parsed, Option<string> lun, Option<string> url) =>
+        parsed.GetValue(lun) is { } path ? (path, null) : (null, UrlOf(parsed, url));
+
+    /// <param name="limit">The longest that an answer may take.</param>
+    public static NodeClient NodeAt(ParseResult parsed, Option<string> url, TimeSpan? limit = null) => TokenClient.OfUser(UrlOf(parsed, url), limit);
+}

@@ -1,0 +1,19 @@
+using System.Globalization;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Terminal;
+
+/// <summary>The pool's history as tables show it.</summary>
+static class EventRows
+{
+    public static readonly string[] Columns = ["TIME (UTC)", "HOST", "KIND", "EVENT"];
+
+    /// <summary>In the order in which it happened; what other hosts tell is recorded a little later.</summary>
+    public static IEnumerable<string[]> Of(IEnumerable<PoolEvent> events) => events.OrderBy(one => one.Time).Select(Of);
+
+    public static string[] Of(PoolEvent one) =>
+    [
+        one.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss.fff", CultureInfo.InvariantCulture), one.Host ?? "", one.Kind,
+        one.Text + (one.By is { } who ? $" (requested by {who})" : "") + (one.Number is null ? " (not recorded yet)" : ""),
+    ];
+}

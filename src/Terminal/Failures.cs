@@ -1,0 +1,94 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Terminal;
+
+/// <summary>How a verb that did not work ends: a sentence for people, with --json an object for programs behind it, and the exit code.</summary>
+static class Failures
+{
+    /// <summary>Codes of what is no refusal, beside those of <see cref="RefusalCode"/>.</summary>
+    public const string Stopped = "Stopped", Defect = "Defect";
+
+    /// <summary>Below those that <c>lease hold</c> gives its own meaning; 1 and 2 are taken.</summary>
+    static readonly Dictionary<string, int> detailed = new()
+    {
+        [nameof(RefusalCode.NotFound)] = 10, [nameof(RefusalCode.Conflict)] = 11, [nameof(RefusalCode.NoSpace)] = 12, [nameof(RefusalCode.Unavailable)] = 13,
+        [nameof(RefusalCode.NotLeader)] = 14, [nameof(RefusalCode.OutcomeUnknown)] = 15, [nameof(RefusalCode.Damaged)] = 16, [nameof(RefusalCode.OutOfRange)] = 17,
+        [Stopped] = 18, [Defect] = 19, [nameof(RefusalCode.Denied)] = 20, [nameof(RefusalCode.Unsupported)] = 21,
+    };
+
+    /// <summary>Follows the tasks of one command: several may run in one process.</summary>
+    static readonly AsyncLocal<Mode?> current = new();
+
+    /// <summary>Runs a verb; a refusal becomes one clear line and exit code 1.</summary>
+    public static async Task<int> GuardAsync(Func<Task<int>> verb)
+    {
+        try
+        {
+            return await verb();
+        }
+        catch (Refusal refusal)
+        {
+            return Tell(refusal.Message, refusal.Code.ToString(), refusal.Reason);
+        }
+        catch (OperationCanceledException stopped)
+        {
+            return Tell(stopped is WorkCancelledException ? stopped.Message : "stopped.", Stopped);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            return Tell(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message, nameof(RefusalCode.Unavailable));
+        }
+        catch (Exception broken) when (Environment.GetEnvironmentVariable("SPM_TRACE") is null)
+        {
+            // A broken invariant ends the verb here and now; a person gets a sentence, a developer the trace when asked for.
+            return Tell(
+                $"internal error (a bug in this program): {broken.GetType().Name}: {broken.Message} Nothing more will be written. "
+                + "Run the command again with SPM_TRACE=1 and report the output.",
+                Defect);
+        }
+    }
+
+    /// <summary>Starts a command.</summary>
+    public static void Begin(bool json) => current.Value = new Mode(json);
+
+    /// <summary>What is said, too, if this node does not answer.</summary>
+    public static void AdviseWhenSilent(string node, string advice) => current.Value?.WhenSilent = (node, advice);
+
+    /// <summary>What is said, too, if the verb ends in a conflict.</summary>
+    public static void AdviseOnConflict(string advice) => current.Value?.OnConflict = advice;
+
+    /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
+    /// <param name="reason">As in <see cref="ErrorReply"/>.</param>
+    /// <returns>The exit code.</returns>
+    public static int Tell(string message, string code, string? reason = null)
+    {
+        var mode = current.Value ?? new Mode(Json: false);
+        if (code == nameof(RefusalCode.Unavailable) && mode.WhenSilent is { } at && message.Contains(at.Node, StringComparison.Ordinal))
+        {
+            message = $"{message} {at.Advice}";
+        }
+        if (code == nameof(RefusalCode.Conflict) && mode.OnConflict is { } advice)
+        {
+            message = $"{message} {advice}";
+        }
+        // With --json, too: programs were written that look for the sentence.
+        Console.Error.WriteLine($"spm: {PlainText.Indented(message)}");
+        if (mode.Json)
+        {
+            Output.WriteJson(new ErrorReply(message, code, reason), Console.Error);
+        }
+        return ExitCode(code, Environment.GetEnvironmentVariable("SPM_EXIT_CODES"));
+    }
+
+    /// <param name="wish">Scripts of every release may compare with 1, so others are only given to those that ask for them.</param>
+    internal static int ExitCode(string code, string? wish) =>
+        code == nameof(RefusalCode.Invalid) ? 2 : wish == "detailed" ? detailed[code] : 1;
+
+    sealed record Mode(bool Json)
+    {
+        public (string Node, string Advice)? WhenSilent { get; set; }
+
+        public string? OnConflict { get; set; }
+    }
+}

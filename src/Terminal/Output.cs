@@ -1,0 +1,67 @@
+using System.Text.Json;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Terminal;
+
+/// <summary>What verbs print: JSON for programs, tables for people. stdout carries nothing else.</summary>
+static class Output
+{
+    /// <param name="to">stdout unless given.</param>
+    public static void WriteJson<T>(T value, TextWriter? to = null) => (to ?? Console.Out).WriteLine(JsonSerializer.Serialize(value, WireJson.Options));
+
+    public static void Say<T>(bool asJson, T reply, string sentence)
+    {
+        if (asJson)
+        {
+            Output.WriteJson(reply);
+        }
+        else
+        {
+            Console.Out.WriteLine(sentence);
+        }
+    }
+
+    public static bool Confirm()
+    {
+        if (Console.IsInputRedirected)
+        {
+            return false;
+        }
+        Console.Error.Write("Proceed? [y/N] ");
+        return Console.ReadLine()?.Trim() is "y" or "Y" or "yes";
+    }
+
+    /// <returns>The exit code.</returns>
+    public static int Report(CheckReport report, bool asJson)
+    {
+        if (asJson)
+        {
+            WriteJson(report);
+        }
+        else
+        {
+            foreach (var line in report.Findings)
+            {
+                Console.Out.WriteLine($"{(line.Ok ? "ok    " : "WRONG ")} {line.Place}: {line.Text}");
+            }
+        }
+        return report.Ok ? 0 : 1;
+    }
+
+    public static void WriteTable(string[] columns, IEnumerable<string[]> rows)
+    {
+        var lines = rows.Select(row => Array.ConvertAll(row, PlainText.Line)).ToList();
+        var widths = columns.Select((name, at) => Math.Max(name.Length, lines.Count == 0 ? 0 : lines.Max(row => row[at].Length))).ToArray();
+        if (columns.Any(name => name.Length > 0))
+        {
+            Console.Out.WriteLine(Line(columns, widths));
+        }
+        foreach (var row in lines)
+        {
+            Console.Out.WriteLine(Line(row, widths));
+        }
+    }
+
+    static string Line(string[] cells, int[] widths) =>
+        string.Join("  ", cells.Select((cell, at) => cell.PadRight(widths[at]))).TrimEnd();
+}

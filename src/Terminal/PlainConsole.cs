@@ -1,0 +1,71 @@
+using System.Text;
+using OvirtSpm.Contracts;
+using Spectre.Console;
+
+namespace OvirtSpm.Terminal;
+
+/// <summary>stdout and stderr that let no control character through, whoever wrote the text.</summary>
+static class PlainConsole
+{
+    static readonly TextWriter output = Console.Out, error = Console.Error;
+
+    public static void Use()
+    {
+        Console.SetOut(new Writer(output, mayFail: false));
+        // A log on a full disk, or on a terminal that was closed, is no reason to end a node.
+        Console.SetError(new Writer(error, mayFail: true));
+    }
+
+    /// <summary>For bars and live tables, which move the cursor themselves.</summary>
+    public static IAnsiConsole Terminal(bool onError) => AnsiConsole.Create(new AnsiConsoleSettings
+    {
+        Out = onError ? new Screen(error, !Console.IsErrorRedirected) : new Screen(output, !Console.IsOutputRedirected),
+    });
+
+    /// <param name="mayFail">What cannot be written is lost, and nobody is told.</param>
+    sealed class Writer(TextWriter inner, bool mayFail) : TextWriter
+    {
+        public override Encoding Encoding => inner.Encoding;
+
+        public override void Write(char value) => Write([value]);
+
+        public override void Write(char[] buffer, int index, int count) => Write(buffer.AsSpan(index, count));
+
+        public override void Write(ReadOnlySpan<char> buffer)
+        {
+            var plain = new char[buffer.Length];
+            for (var at = 0; at < plain.Length; at++)
+            {
+                plain[at] = PlainText.Of(buffer[at]);
+            }
+            try
+            {
+                inner.Write(plain);
+            }
+            catch (IOException) when (mayFail)
+            {
+            }
+        }
+
+        public override void Write(string? value) => Write(value.AsSpan());
+
+        public override void WriteLine(string? value) => Write(value + inner.NewLine);
+
+        public override void Flush() => inner.Flush();
+    }
+
+    sealed class Screen(TextWriter writer, bool isTerminal) : IAnsiConsoleOutput
+    {
+        public TextWriter Writer => writer;
+
+        public bool IsTerminal => isTerminal;
+
+        public int Width => isTerminal && Console.WindowWidth is > 0 and var width ? width : 80;
+
+        public int Height => isTerminal && Console.WindowHeight is > 0 and var height ? height : 24;
+
+        public void SetEncoding(Encoding encoding)
+        {
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Tools.Demo;
+
+namespace OvirtSpm.Tools.Bench;
+
+/// <summary>A pool for nodes that are measured: a sparse file, T = 1 s unless given, no watchdog.</summary>
+static class BenchDomain
+{
+    public static readonly string[] UsualTimeout = ["--io-timeout", "10"];
+
+    /// <returns>The file.</returns>
+    /// <exception cref="Refusal">The command's own words.</exception>
+    public static async Task<string> CreateAsync(RunDirectory run, ChildProcesses children, string name, long bytes, string[] options, CancellationToken stop)
+    {
+        var lun = run.At(name);
+        await using (var file = new FileStream(lun, FileMode.CreateNew, FileAccess.Write))
+        {
+            file.SetLength(bytes);
+        }
+        string[] timeout = options.Contains("--io-timeout") ? [] : ["--io-timeout", "1"];
+        await SpmAsync(children, ["domain", "create", "--lun", lun, .. timeout, "--watchdog-timeout", "0", .. options], stop);
+        return lun;
+    }
+
+    /// <exception cref="Refusal">The command's own words.</exception>
+    public static async Task SpmAsync(ChildProcesses children, string[] arguments, CancellationToken stop)
+    {
+        if (await children.RunAsync(NodeProcess.ProgramPath, arguments, TimeSpan.FromMinutes(2), stop) is { ExitCode: not 0 } failed)
+        {
+            throw Refusal.Unavailable($"'spm {string.Join(' ', arguments)}' failed: {failed.Words}");
+        }
+    }
+
+    /// <summary>A new pool and its only node, once that is the SPM.</summary>
+    public static async Task<NodeProcess> LeadAsync(RunDirectory run, ChildProcesses children, long bytes, string[] options, CancellationToken stop) =>
+        await LeadAsync(run, children, await CreateAsync(run, children, "lun", bytes, options, stop), null, stop);
+
+    public static async Task<NodeProcess> LeadAsync(RunDirectory run, ChildProcesses children, string domain, string? name, CancellationToken stop)
+    {
+        var node = await NodeProcess.StartAsync(children, run, domain, hostId: 1, stop, name);
+        await WaitForLeaderAsync(node, stop);
+        return node;
+    }
+
+    /// <returns>The socket of a new raw volume.</returns>
+    public static async Task<string> ServeRawAsync(NodeProcess node, long bytes, CancellationToken stop)
+    {
+        var volume = await node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, bytes, "raw", null), stop);
+        return (await node.Api.ActivateAsync(volume.Volume, readOnly: false, stop)).Socket;
+    }
+
+    static async Task WaitForLeaderAsync(NodeProcess node, CancellationToken stop)
+    {
+        var cluster = new ClusterWatch([node]);
+        using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var watch = cluster.RunAsync(watching.Token);
+        try
+        {
+            await cluster.WaitForAsync("leader", seen => seen.Leader is not null, TimeSpan.FromSeconds(60), stop);
+        }
+        finally
+        {
+            await watching.CancelAsync();
+            await watch;
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using OvirtSpm.Tools.Demo;
+
+namespace OvirtSpm.Tools.Bench;
+
+/// <summary>A volume that a real node serves, beside a file without a server and behind other NBD servers, on one file system.</summary>
+/// <remarks>They take turns, and the median counts: whatever else the machine does meets all alike. None may keep data in the page cache, as on shared storage.</remarks>
+static class DiskBench
+{
+    const long DiskBytes = 1L << 30;
+
+    static readonly DiskLoad[] loads =
+        [new("randread", 4096, 16), new("randwrite", 4096, 16), new("randread", 4096, 1), new("randwrite", 4096, 1), new("read", 1 << 20, 4), new("write", 1 << 20, 4)];
+
+    /// <param name="time">Of one load on one server in one round.</param>
+    public static async Task<IReadOnlyList<DiskBenchResult>> RunAsync(TimeSpan time, int rounds, Action<string> progress, CancellationToken stop)
+    {
+        Leftovers.Remove(progress);
+        using var run = RunDirectory.Create(null, 3 * DiskBytes);
+        using var children = new ChildProcesses(run);
+        var fio = new Fio(children, DiskBytes);
+        await fio.RequireAsync(stop);
+        progress("a node is joining a pool with the default timeouts");
+        using var node = await BenchDomain.LeadAsync(run, children, 12L << 30, BenchDomain.UsualTimeout, stop);
+        var (file, socket) = (run.At("disk"), await BenchDomain.ServeRawAsync(node, DiskBytes, stop));
+        progress($"the node serves NBD with {(await node.Api.StatusAsync(stop)).DataPath?.Nbd}; filling the disks");
+        var (bare, ours) = (new Server("bare file", Fio.OnFile(file), null), new Server("spm", Fio.OverNbd(socket), node.Process));
+        await fio.FillAsync(bare.Disk, stop);
+        await fio.FillAsync(ours.Disk, stop);
+        Server[] servers =
+        [
+            bare,
+            .. await PeerAsync("qemu-nbd", at => ["--socket", at, "--persistent", "--format=raw", "--cache=none", "--aio=native", file]),
+            .. await PeerAsync("nbdkit", at => ["--unix", at, "--foreground", "file", file, "cache=none"]),
+            ours,
+        ];
+        foreach (var load in loads)
+        {
+            // Not counted: the node compiles what it does often.
+            await fio.MeasureAsync(ours.Disk, load, time, stop);
+        }
+        using var flushed = File.OpenHandle(file, access: FileAccess.Write, share: FileShare.ReadWrite);
+        List<DiskBenchResult> results = [];
+        for (var round = 1; round <= rounds; round++)
+        {
+            progress($"round {round} of {rounds}");
+            // Another one begins each round: a disk that limits its rate is slower for whoever comes last.
+            Server[] order = [.. servers[(round % servers.Length)..], .. servers[..(round % servers.Length)]];
+            foreach (var (load, server) in loads.SelectMany(load => order.Select(server => (load, server))))
+            {
+                // What the turn before left in a cache is not written at this one's cost.
+                RandomAccess.FlushToDisk(flushed);
+                var (before, machine) = (server.Process?.ProcessorTime, MachineTime.Now());
+                var done = await fio.MeasureAsync(server.Disk, load, time, stop);
+                results.Add(new(
+                    server.Name, load.Pattern, load.BlockBytes, load.AtOnce, done.PerSecond, done.P99Milliseconds,
+                    (server.Process?.ProcessorTime - before)?.TotalMicroseconds / Math.Max(1, done.Requests), MachineTime.Now().StolenPercentSince(machine)));
+            }
+        }
+        return
+        [
+            .. from load in loads
+               from server in servers
+               select DiskBenchResult.MiddleOf([.. results.Where(one => (one.Pattern, one.AtOnce, one.Server) == (load.Pattern, load.AtOnce, server.Name))]),
+        ];
+
+        async Task<Server[]> PeerAsync(string program, Func<string, string[]> arguments)
+        {
+            var at = run.At(program + ".sock");
+            var peer = await children.StartAsync(program, program, arguments(at));
+            while (!peer.HasExited && !File.Exists(at))
+            {
+                await Task.Delay(20, stop);
+            }
+            if (!peer.HasExited)
+            {
+                return [new(program, Fio.OverNbd(at), peer)];
+            }
+            progress(peer.ExitCode == ToolOutcome.Missing
+                ? $"{program} is not installed; skipped"
+                : $"{program} exited and is skipped: {LogTail.Of(run.Log(program))}");
+            return [];
+        }
+    }
+
+    sealed record Server(string Name, string[] Disk, ChildProcess? Process);
+}

@@ -1,0 +1,19 @@
+using System.Globalization;
+using OvirtSpm.Tools.Demo;
+
+namespace OvirtSpm.Tools.Bench;
+
+/// <summary>A node's metrics without labels, at one moment.</summary>
+sealed class NodeFigures(string[] lines)
+{
+    public static async Task<NodeFigures> ReadAsync(NodeProcess node, CancellationToken stop) => new((await node.Api.MetricsAsync(stop)).Split('\n'));
+
+    public double this[string name] => double.Parse(lines.Single(line => line.StartsWith(name + " ", StringComparison.Ordinal))[name.Length..], CultureInfo.InvariantCulture);
+
+    /// <param name="since">Null: since the node started.</param>
+    public double MeanMilliseconds(string histogram, NodeFigures? since = null)
+    {
+        double Added(string part) => this[histogram + part] - (since?[histogram + part] ?? 0);
+        return Math.Round(1000 * Added("_sum") / Math.Max(Added("_count"), 1), 2);
+    }
+}

@@ -1,0 +1,104 @@
+using System.Diagnostics;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Tools.Demo;
+
+namespace OvirtSpm.Tools.Bench;
+
+/// <summary>What a real node and the commands take in a large pool. Commands are whole processes, as people wait for them.</summary>
+sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string> progress, CancellationToken stop)
+{
+    const int Rounds = 7;
+
+    /// <summary>Starting compiles; that is over by then, and its memory is given back.</summary>
+    static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+
+    readonly List<PoolFigure> figures = [];
+
+    public static async Task<IReadOnlyList<PoolFigure>> RunAsync(int volumes, int hosts, Action<string> progress, CancellationToken stop)
+    {
+        Leftovers.Remove(progress);
+        using var run = RunDirectory.Create(null, 2L << 30);
+        using var children = new ChildProcesses(run);
+        var bench = new PoolBench(run, children, progress, stop);
+        await bench.VolumesAsync(volumes);
+        await bench.HostsAsync(hosts);
+        return bench.figures;
+    }
+
+    /// <summary>In a directory: a LUN has slots for 1,947.</summary>
+    async Task VolumesAsync(int most)
+    {
+        var share = Directory.CreateDirectory(run.At("share")).FullName;
+        await SpmAsync("domain", "create", "--kind", "file", "--domain", share, "--io-timeout", "2");
+        using var node = await BenchDomain.LeadAsync(run, children, share, "f", stop);
+        Task<VolumeReply> CreateAsync(string format, string? parent = null) => node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, format, null, Parent: parent), stop);
+        var there = 0;
+        foreach (var count in new[] { 100, 1000, 5000 }.Where(count => count < most).Append(most))
+        {
+            var pool = $"{count} volumes";
+            progress(pool);
+            await Parallel.ForAsync(there, count, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, _) => await CreateAsync("raw"));
+            there = count;
+            await TimeAsync(pool, "spm volume list", () => SpmAsync("volume", "list", "--url", node.Api.Url));
+            await TimeAsync(pool, "the same without a node", () => SpmAsync("volume", "list", "--domain", share));
+            await TimeAsync(pool, "create, snapshot, delete both", async () =>
+            {
+                var parent = (await CreateAsync("cow")).Volume;
+                await node.Api.DeleteVolumeAsync((await CreateAsync("cow", parent)).Volume, stop);
+                await node.Api.DeleteVolumeAsync(parent, stop);
+            });
+        }
+        node.Process.Kill();
+    }
+
+    /// <summary>With the default timeouts. The other hosts hold and renew their host ids from this process; they send no messages.</summary>
+    async Task HostsAsync(int count)
+    {
+        var lun = await BenchDomain.CreateAsync(run, children, "lun", 12L << 30, BenchDomain.UsualTimeout, stop);
+        using var node = await BenchDomain.LeadAsync(run, children, lun, null, stop);
+        await TimeAsync("1 host", "spm --help", () => SpmAsync("--help"));
+        await IdleAsync("1 host", node);
+        using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(lun, readOnly: false));
+        var others = Enumerable.Range(2, count - 1).Select(id => new Membership(
+            domain, new HostIdentity(id, $"host{id}", "/", Guid.NewGuid(), Guid.NewGuid(), "", ThisHost.Build), domain.Timing, ThisHost.BootClock, ThisHost.Choice)).ToList();
+        await Task.WhenAll(others.Select(host => host.JoinAsync(stop)));
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var renewing = Task.WhenAll(others.Select(host => (Task)host.Keeper!.RunAsync(ended.Token)));
+        await IdleAsync($"{count} hosts", node);
+        await ended.CancelAsync();
+        await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    async Task IdleAsync(string pool, NodeProcess node)
+    {
+        progress(pool);
+        await Task.Delay(Rest, stop);
+        var before = IdleBench.Cost(node);
+        await Task.Delay(Rest, stop);
+        var after = IdleBench.Cost(node);
+        figures.Add(new(pool, "idle SPM", Math.Round(100 * (after.Processor - before.Processor) / Rest, 1), "% of a core"));
+        figures.Add(new(pool, "idle SPM", after.Memory >> 20, "MiB"));
+        await TimeAsync(pool, "spm status", () => SpmAsync("status", "--url", node.Api.Url));
+        await TimeAsync(pool, "spm host list", () => SpmAsync("host", "list", "--url", node.Api.Url));
+    }
+
+    async Task TimeAsync(string pool, string what, Func<Task> work)
+    {
+        List<double> milliseconds = [];
+        while (milliseconds.Count < Rounds)
+        {
+            var began = Stopwatch.GetTimestamp();
+            await work();
+            milliseconds.Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
+        }
+        figures.Add(new(pool, what, Math.Round(Percentile.Of(milliseconds, 0.5)!.Value), "ms"));
+    }
+
+    Task SpmAsync(params string[] arguments) => BenchDomain.SpmAsync(children, arguments, stop);
+}
+
+sealed record PoolFigure(string Pool, string What, double Value, string Unit);

@@ -1,0 +1,52 @@
+using System.CommandLine;
+using OvirtSpm.Terminal;
+using OvirtSpm.Tools.Demo;
+using OvirtSpm.Tools.Demo.Machines;
+
+namespace OvirtSpm.Tools.Commands;
+
+/// <summary><c>spm demo</c>: the main job on one machine, confirmed by independent tools.</summary>
+static class DemoVerb
+{
+    public static Command Create()
+    {
+        var hosts = new Option<int>("--hosts")
+        {
+            Description = "number of nodes, 2 to 16",
+            DefaultValueFactory = _ => DemoOptions.DefaultHosts,
+        };
+        var seconds = new Option<int>("--seconds")
+        {
+            Description = "seconds for which the guests write, 5 to 3600; the SPM is killed after a third of that time",
+            DefaultValueFactory = _ => DemoOptions.DefaultSeconds,
+        };
+        var lun = new Option<string?>("--lun", "--domain")
+        {
+            Description = "an empty file or block device, which is overwritten; with --kind file, the directory for the domain",
+        };
+        var kind = new Option<string>("--kind")
+        {
+            Description = "block: a domain on a LUN; file: a domain in a directory; btrfs, thin: ten guests from one template on local "
+                + "storage (btrfs or LVM), showing the load that this keeps off the shared storage",
+            DefaultValueFactory = _ => "block",
+        };
+        kind.AcceptOnlyFromAmong("block", "file", "btrfs", "thin");
+        var keep = new Option<string?>("--keep") { Description = "keep the LUN and the logs in this directory" };
+        var json = new Option<bool>("--json") { Description = "print only the summary, as one line of JSON" };
+        var verb = new Command("demo",
+            "Run several nodes and two guests on this machine, kill the SPM, and verify the result with other tools.")
+        {
+            hosts, seconds, kind, lun, keep, json,
+        };
+        verb.SetAction((parsed, stop) => Failures.GuardAsync(() =>
+        {
+            var options = new DemoOptions(
+                parsed.GetValue(hosts), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(lun), parsed.GetValue(keep), parsed.GetValue(json))
+            {
+                OnFiles = parsed.GetValue(kind) == "file",
+            };
+            return parsed.GetValue(kind) is "btrfs" or "thin" ? MachinesDemo.RunAsync(parsed.GetValue(kind)!, options, stop) : DemoRun.RunAsync(options.Validated(), stop);
+        }));
+        return verb;
+    }
+}

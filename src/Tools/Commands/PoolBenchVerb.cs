@@ -1,0 +1,35 @@
+using System.CommandLine;
+using OvirtSpm.Contracts;
+using OvirtSpm.Terminal;
+using OvirtSpm.Tools.Bench;
+
+namespace OvirtSpm.Tools.Commands;
+
+/// <summary><c>spm bench pool</c>.</summary>
+static class PoolBenchVerb
+{
+    public static Command Create()
+    {
+        var volumes = new Option<int>("--volumes")
+        {
+            Description = "maximum number of volumes in a directory",
+            DefaultValueFactory = _ => 10000,
+        };
+        var hosts = new Option<int>("--hosts") { Description = "number of hosts on a LUN", DefaultValueFactory = _ => 239 };
+        var json = CommonOptions.Json();
+        var command = new Command("pool", "Measure commands and an idle node in a pool with many volumes, and in one with many hosts.") { volumes, hosts, json };
+        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        {
+            if (parsed.GetValue(volumes) is < 1 or > 50000 || parsed.GetValue(hosts) is < 2 or > 239)
+            {
+                throw Refusal.Invalid("specify 1 to 50000 volumes and 2 to 239 hosts.");
+            }
+            var asJson = parsed.GetValue(json);
+            var figures = await PoolBench.RunAsync(parsed.GetValue(volumes), parsed.GetValue(hosts), asJson ? _ => { } : Console.Error.WriteLine, stop);
+            BenchVerbs.Print(figures, asJson, ["POOL", "MEASUREMENT",
+                "RESULT"], figure => [figure.Pool, figure.What, $"{figure.Value} {figure.Unit}"]);
+            return 0;
+        }));
+        return command;
+    }
+}

@@ -1,0 +1,45 @@
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Storage.Btrfs;
+using OvirtSpm.Storage.Local;
+using OvirtSpm.Storage.Local.Hosting;
+
+namespace OvirtSpm.Tools.Demo.Machines;
+
+sealed class FastBtrfs : IFastDisk
+{
+    readonly LoopDevice disk;
+
+    FastBtrfs(LoopDevice disk, string folder) => (this.disk, Folder) = (disk, folder);
+
+    public string Folder { get; }
+
+    public LocalPlace Domain => new BtrfsPlace(Folder);
+
+    /// <param name="disk">Is this one's from here on.</param>
+    public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
+    {
+        var made = new FastBtrfs(disk, run.At("fast"));
+        await BtrfsDomain.CreateAsync(made.Folder, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false, run.At("kept")));
+        return made;
+    }
+
+    public async Task<VerifiedFact> SnapshotsAsync(int machines)
+    {
+        var listed = (await HostTool.RunAsync("btrfs-progs", "btrfs", "subvolume", "list", "-s", "-o", Folder)).Split('\n', StringSplitOptions.RemoveEmptyEntries).Count(line => line.Contains("vol/", StringComparison.Ordinal));
+        return new VerifiedFact("btrfs subvolume list", $"{listed} snapshots of one template", listed == machines);
+    }
+
+    public async Task<VerifiedFact> CheckAsync()
+    {
+        await HostTool.RunAsync("mount", "umount", Folder);
+        var (code, _, complaint) = await HostTool.AskAsync("btrfs-progs", "btrfs", "check", "--readonly", disk.Path);
+        return new VerifiedFact("btrfs check", code == 0 ? "the file system has no errors" : complaint.Trim(), code == 0);
+    }
+
+    /// <remarks>Its mount goes with the process' own mounts.</remarks>
+    public ValueTask DisposeAsync()
+    {
+        disk.Dispose();
+        return ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,92 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.LvmMetadata.Mapping;
+using OvirtSpm.Storage.Local;
+using OvirtSpm.Storage.Local.Hosting;
+using OvirtSpm.Storage.LvmThin;
+
+namespace OvirtSpm.Tools.Demo.Machines;
+
+/// <remarks>The kernel has one set of volume groups, whoever mounts what. So the group is named after its process, and the next one removes it if this one was killed.</remarks>
+sealed class FastThin : IFastDisk
+{
+    const string Package = "lvm2";
+
+    const long FolderBytes = 512 << 20;
+
+    readonly LoopDevice disk;
+    readonly string group;
+
+    FastThin(LoopDevice disk, string group, string folder) => (this.disk, this.group, Folder) = (disk, group, folder);
+
+    public string Folder { get; }
+
+    public LocalPlace Domain => new ThinPlace(group);
+
+    /// <param name="disk">Is this one's from here on.</param>
+    public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
+    {
+        var made = new FastThin(disk, RunDirectory.Prefix + $"{ProcessIdentity.Own}".Replace(' ', '-'), run.At("fast"));
+        try
+        {
+            await ThinDomain.CreateAsync(made.group, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false));
+            await made.MountAsync();
+            return made;
+        }
+        catch
+        {
+            await made.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Groups of runs that were killed. A name alone does not say that: somebody may have given it to a group on a real disk.</summary>
+    public static async Task RemoveLeftoversAsync(Action<string> told)
+    {
+        foreach (var name in (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "vg_name")).Split('\n', StringSplitOptions.TrimEntries).Where(name => name.StartsWith(RunDirectory.Prefix, StringComparison.Ordinal)))
+        {
+            if (ProcessIdentity.TryParse(name[RunDirectory.Prefix.Length..].Replace('-', ' ')) is { IsAlive: false }
+                && (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "pv_name", name)).Trim().Split('\n') is [var only] && only.StartsWith("/dev/loop", StringComparison.Ordinal))
+            {
+                await ThinDomain.DiscardAsync(name);
+                told($"removed volume group {name}, left by an earlier run");
+            }
+        }
+    }
+
+    public async Task<VerifiedFact> SnapshotsAsync(int machines)
+    {
+        var listed = (await HostTool.RunAsync(Package, "lvs", "--noheadings", "-o", "origin", "-S", "segtype=thin", group)).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).CountBy(origin => origin).ToList();
+        return new VerifiedFact("lvs", $"{listed.Sum(origin => origin.Value)} snapshots of one template", listed is [{ Value: var all }] && all == machines);
+    }
+
+    /// <remarks>thin_check reads a snapshot of the pool's metadata, since the pool is in use.</remarks>
+    public async Task<VerifiedFact> CheckAsync()
+    {
+        await HostTool.RunAsync("mount", "umount", Folder);
+        var pool = (await HostTool.RunAsync(Package, "lvs", "--noheadings", "-o", "lv_name", "-S", "segtype=thin-pool", group)).Trim();
+        var map = LvmDeviceName.Of(group, pool);
+        await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "reserve_metadata_snap");
+        var (code, _, complaint) = await HostTool.AskAsync("thin-provisioning-tools", "thin_check", "-q", "-m", $"/dev/mapper/{map}_tmeta");
+        await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "release_metadata_snap");
+        return new VerifiedFact("thin_check", code == 0 ? "the pool has no errors" : complaint.Trim(), code == 0);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await HostTool.AskAsync("mount", "umount", "-q", Folder);
+        await ThinDomain.DiscardAsync(group);
+        disk.Dispose();
+    }
+
+    /// <summary>A file system in a volume of the domain, for overlays.</summary>
+    async Task MountAsync()
+    {
+        await using var pool = Domain.Open();
+        var volume = await pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, FolderBytes, "raw", "overlays"));
+        var device = (await pool.ActivateAsync(volume.Volume, readOnly: false, CancellationToken.None)).Socket;
+        await HostTool.RunAsync("e2fsprogs", "mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", device);
+        Directory.CreateDirectory(Folder);
+        await HostTool.RunAsync("mount", "mount", "-o", "noatime,discard", device, Folder);
+    }
+}

@@ -1,0 +1,38 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.VolumeOps.Terms;
+
+namespace OvirtSpm.VolumeOps.Hooks;
+
+/// <summary>A pool whose changes hooks are told of.</summary>
+/// <param name="look">Answers what only reads.</param>
+sealed class HookedPool(IWorkingPool pool, PoolHooks hooks, IStoragePool look) : IWorkingPool
+{
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
+        hooks.AskAsync(request, look, () => pool.AskAsync(request, progress, stop), stop, Recall);
+
+    public TaskReply? Recall(RequestId id) => pool.Recall(id);
+
+    public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
+        hooks.MakeAsync(HookVerb.Import, request, look, () => pool.ImportVolumeAsync(request, file, progress, stop), stop, Recall);
+
+    public Task ExportVolumeAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
+        pool.ExportVolumeAsync(reference, path, format, progress, stop);
+
+    public Task<VolumeReply> UploadVolumeAsync(CreateVolumeRequest request, Upload upload, IProgress<double> progress, CancellationToken stop) =>
+        hooks.MakeAsync(HookVerb.Upload, request, look, () => pool.UploadVolumeAsync(request, upload, progress, stop), stop, Recall);
+
+    public Task<VolumeReply> DownloadVolumeAsync(string reference, Download download, CancellationToken stop) => pool.DownloadVolumeAsync(reference, download, stop);
+
+    public bool Has(DepartureRequest request) => pool.Has(request);
+
+    public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
+        hooks.MoveAsync(HookVerb.Departure, request.Volume, id, look, () => pool.LeaveVolumeAsync(request, id, departure, stop), stop, Recall);
+
+    public Task<VolumeReply> ReceiveVolumeAsync(IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) =>
+        hooks.MoveAsync(HookVerb.Move, reference, id, look, () => pool.ReceiveVolumeAsync(source, reference, id, progress, stop), stop, Recall);
+
+    public ValueTask DisposeAsync() => pool.DisposeAsync();
+}

@@ -1,0 +1,112 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
+
+namespace OvirtSpm.VolumeOps.Hooks;
+
+/// <summary>Tells hooks of the changes of one pool, before and after. No lease and no lock is held meanwhile: a hook may ask the pool itself.</summary>
+/// <param name="pathOf">Where programs of this host find a volume; null where they do not.</param>
+sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf = null)
+{
+    readonly ToldHooks told = new();
+
+    /// <summary>For pools of which nobody is told.</summary>
+    public static readonly PoolHooks None = new(null);
+
+    /// <inheritdoc cref="IHooks.Exist"/>
+    public bool Exist => hooks is { Exist: true };
+
+    /// <param name="look">Answers what only reads.</param>
+    /// <param name="act">Does what was asked.</param>
+    /// <param name="recall">R24: what a former SPM did for a request.</param>
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IStoragePool look, Func<Task<TReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
+        HookVerb.Of(request) is not { } verb ? act()
+        : RunAsync(verb, (request as ITaskRequest)?.Request, look, domain => DescribeAsync(verb, domain, request, look), act, stop, recall);
+
+    /// <summary>A volume that comes from outside.</summary>
+    /// <inheritdoc cref="AskAsync"/>
+    public Task<VolumeReply> MakeAsync(string verb, CreateVolumeRequest request, IStoragePool look, Func<Task<VolumeReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
+        RunAsync(verb, request.Request, look, domain => NewAsync(verb, domain, request.Volume, request.Alias, look), act, stop, recall);
+
+    /// <summary>A volume that goes to another domain, or comes from one.</summary>
+    /// <inheritdoc cref="AskAsync"/>
+    public Task<VolumeReply> MoveAsync(string verb, string reference, string? id, IStoragePool look, Func<Task<VolumeReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
+        RunAsync(verb, id, look, async domain => verb == HookVerb.Departure && await FindAsync(reference, look) is { } there ? await DescribeAsync(verb, domain, there)
+            : Guid.TryParse(reference, out var uuid) ? new HookedChange(verb, domain, $"{uuid}", null, null) : new HookedChange(verb, domain, null, reference, null), act, stop, recall);
+
+    /// <param name="isActive">It is active on this host: asked again, nothing changes.</param>
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, IStoragePool look, Func<VolumeReply, bool> isActive, Func<Task<ActivateVolumeReply>> act, CancellationToken stop) =>
+        RunAsync(HookVerb.Activate, null, look, async domain => await FindAsync(reference, look) is { } there && !isActive(there) ? await DescribeAsync(HookVerb.Activate, domain, there) : null, act, stop);
+
+    /// <inheritdoc cref="ActivateAsync"/>
+    public Task<VolumeReply> DeactivateAsync(string reference, IStoragePool look, Func<VolumeReply, bool> isActive, Func<Task<VolumeReply>> act, CancellationToken stop) =>
+        RunAsync(HookVerb.Deactivate, null, look, async domain => await FindAsync(reference, look) is { } there && isActive(there) ? await DescribeAsync(HookVerb.Deactivate, domain, there) : null, act, stop);
+
+    /// <param name="describe">Null: nothing will change, and nobody is told.</param>
+    async Task<T> RunAsync<T>(
+        string verb, string? id, IStoragePool look, Func<string, Task<HookedChange?>> describe, Func<Task<T>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null)
+    {
+        if (hooks is null || !hooks.Exist)
+        {
+            return await act();
+        }
+        var mine = told.Of(id);
+        var change = await mine.BeforeAsync(async () =>
+        {
+            var known = id is not null && RequestId.TryParse(id, out var request) ? recall?.Invoke(request) : null;
+            // Another SPM told of it, and did it.
+            if (known is { HasEnded: true } || await describe((await look.AskAsync(new GetDomainRequest(), stop: stop)).Domain) is not { } wanted)
+            {
+                return null;
+            }
+            if (known is null)
+            {
+                await hooks.BeforeAsync(wanted, stop);
+            }
+            return wanted;
+        });
+        var reply = await act();
+        if (change is not null)
+        {
+            await mine.AfterAsync(async () => await hooks.AfterAsync(await NowAsync(change, reply)));
+        }
+        return reply;
+    }
+
+    async Task<HookedChange?> DescribeAsync(string verb, string domain, IPoolRequest request, IStoragePool look) => request switch
+    {
+        CreateVolumeRequest asked => await NewAsync(verb, domain, asked.Volume, asked.Alias, look),
+        // Asked again it is the same; with something else it is a change.
+        AddTemplateRequest asked => await FindAsync(asked.Template, look) is { } there && there.Alias == asked.Alias && there.From?.Uri == asked.Uri
+            ? null : new HookedChange(verb, domain, asked.Template, asked.Alias, null),
+        _ when HookVerb.VolumeOf(request) is { } reference => await FindAsync(reference, look) is { } there ? await DescribeAsync(verb, domain, there) : null,
+        _ => new HookedChange(verb, domain, null, null, null),
+    };
+
+    /// <summary>The caller chose its uuid: one that is there was made by an earlier message.</summary>
+    static async Task<HookedChange?> NewAsync(string verb, string domain, string volume, string? alias, IStoragePool look) =>
+        await FindAsync(volume, look) is null ? new HookedChange(verb, domain, volume, alias, null) : null;
+
+    /// <returns>Null when there is none, or several: the pool says so itself.</returns>
+    static async Task<VolumeReply?> FindAsync(string reference, IStoragePool look)
+    {
+        try
+        {
+            return await look.AskAsync(new GetVolumeRequest(reference));
+        }
+        catch (Refusal unknown) when (unknown.Code is RefusalCode.NotFound or RefusalCode.Invalid)
+        {
+            return null;
+        }
+    }
+
+    async Task<HookedChange> DescribeAsync(string verb, string domain, VolumeReply volume) =>
+        new(verb, domain, volume.Volume, volume.Alias, pathOf is null ? null : await pathOf(volume));
+
+    /// <summary>What is left after a merge is another volume.</summary>
+    async Task<HookedChange> NowAsync<T>(HookedChange change, T reply) => reply switch
+    {
+        ActivateVolumeReply active => change with { Path = active.Socket },
+        VolumeReply volume when change.Verb is not HookVerb.Departure && (change.Volume is null || volume.Volume == change.Volume) => await DescribeAsync(change.Verb, change.Domain, volume),
+        _ => change,
+    };
+}

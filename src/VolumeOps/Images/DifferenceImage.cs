@@ -1,0 +1,79 @@
+using OvirtSpm.Formats.Qcow2;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>What differs from a former state of a disk, as a qcow2 that is laid over a copy of that state.</summary>
+static class DifferenceImage
+{
+    const int PieceBytes = 4 << 20;
+
+    /// <param name="file">Empty, and can be written at any place.</param>
+    /// <param name="runs">All of the disk in order, without gaps.</param>
+    /// <param name="read">Asked for nothing that is as it was, but for what shares a cluster with a change.</param>
+    /// <param name="isIncrement">False where the former state is an empty disk.</param>
+    public static async Task WriteAsync(
+        Stream file, long sizeBytes, IReadOnlyList<DiskRun> runs, Func<long, Memory<byte>, Task> read, IProgress<double> progress,
+        CancellationToken stop, bool isIncrement = true)
+    {
+        var image = new Qcow2Writer(file, sizeBytes) { IsIncrement = isIncrement };
+        var buffer = new byte[PieceBytes];
+        foreach (var run in OnClusters(runs, sizeBytes).Where(run => !run.Same))
+        {
+            if (run.Zero)
+            {
+                await image.ZeroAsync(run.Start, run.Length, stop);
+                continue;
+            }
+            for (var at = run.Start; at < run.Start + run.Length; at += PieceBytes)
+            {
+                stop.ThrowIfCancellationRequested();
+                var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, run.Start + run.Length - at));
+                await read(at, piece);
+                await WriteAsync(image, at, piece, stop);
+                progress.Report((double)(at + piece.Length) / sizeBytes);
+            }
+        }
+        await image.FinishAsync(stop);
+        progress.Report(1);
+    }
+
+    /// <summary>A cluster of the image is all new or not there, so one in which two runs meet is read whole.</summary>
+    internal static IEnumerable<DiskRun> OnClusters(IReadOnlyList<DiskRun> runs, long sizeBytes)
+    {
+        const int cluster = Qcow2Writer.ClusterBytes;
+        var told = 0L;
+        foreach (var run in runs)
+        {
+            var (start, end) = (run.Start, run.Start + run.Length);
+            var (first, last) = (Math.Min(sizeBytes, (start + cluster - 1) / cluster * cluster), end == sizeBytes ? end : end / cluster * cluster);
+            if (first > told)
+            {
+                yield return new DiskRun(told, first - told, Zero: false);
+                told = first;
+            }
+            if (last > told)
+            {
+                yield return run with { Start = told, Length = last - told };
+                told = last;
+            }
+        }
+    }
+
+    static async Task WriteAsync(Qcow2Writer image, long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
+    {
+        for (var at = 0; at < data.Length;)
+        {
+            var (isZero, end) = (IsZero(data, at), Next(at, data.Length));
+            while (end < data.Length && IsZero(data, end) == isZero)
+            {
+                end = Next(end, data.Length);
+            }
+            await (isZero ? image.ZeroAsync(offsetBytes + at, end - at, stop) : image.WriteAsync(offsetBytes + at, data[at..end], stop));
+            at = end;
+        }
+    }
+
+    static int Next(int at, int length) => Math.Min(at + Qcow2Writer.ClusterBytes, length);
+
+    static bool IsZero(ReadOnlyMemory<byte> data, int at) => data.Span[at..Next(at, data.Length)].IndexOfAnyExcept((byte)0) < 0;
+}

@@ -1,0 +1,44 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>Whether a guest of this host could have a volume: asked before one is stopped elsewhere. Writes nothing.</summary>
+static class DiskCheck
+{
+    /// <param name="all">The pool's volumes.</param>
+    /// <param name="faultAsync">Looks at one volume as this host sees it: why it cannot be opened; null when it can.</param>
+    /// <exception cref="Refusal">There is no such volume.</exception>
+    public static async Task<CheckReport> RunAsync(VolumeInfo volume, IReadOnlyList<VolumeInfo> all, Func<VolumeInfo, Task<string?>> faultAsync)
+    {
+        var findings = new List<Finding>();
+        try
+        {
+            GuestDisk.Usable(volume, readOnly: true, all);
+            foreach (var layer in GuestDisk.Chain(volume, uuid => all.FirstOrDefault(other => other.Uuid == uuid)))
+            {
+                var fault = await FaultAsync(layer, faultAsync);
+                findings.Add(new Finding(fault is null, "volume",
+                    $"{layer.Name}: " +
+                    $"{fault ?? (layer.Uuid == volume.Uuid ? "this host can open it" : "this host can open it as a backing volume")}"));
+            }
+        }
+        catch (Refusal refused)
+        {
+            findings.Add(new Finding(false, "volume", refused.Message));
+        }
+        return new CheckReport(findings.All(finding => finding.Ok), findings);
+    }
+
+    static async Task<string?> FaultAsync(VolumeInfo layer, Func<VolumeInfo, Task<string?>> faultAsync)
+    {
+        try
+        {
+            return await faultAsync(layer);
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            return failed.Message;
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Live;
+using OvirtSpm.VolumeOps.Recovery;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>Changes of volumes that no guest uses.</summary>
+sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy policy)
+{
+    /// <summary>How those of several steps are brought to their end.</summary>
+    public IEnumerable<IRecoveryRule> Rules => [new MergeRule(work, Merge), new ResizeRule(work, Resize)];
+
+    /// <summary>The kind of those that the journal knows; null for what is one write.</summary>
+    public static OperationKind? KindOf(VolumeChange change) => change switch
+    {
+        VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Squash => OperationKind.Merge,
+        VolumeChange.Resize => OperationKind.Resize,
+        _ => null,
+    };
+
+    /// <returns>The volume as it is afterwards; after a merge the parent.</returns>
+    public Task<VolumeInfo> ChangeAsync(VolumeChange change, RequestId? id, CancellationToken stop, IProgress<double>? progress = null)
+    {
+        var (volume, told) = (work.Find(change.Volume), progress ?? new Progress<double>());
+        return change switch
+        {
+            VolumeChange.Reduce => new ImageReduction(work, imager.Content, policy).ReduceAsync(volume, change.ExpectedGeneration, stop),
+            VolumeChange.Resize to => Resize().ResizeAsync(volume, to.VirtualSizeBytes, id, change.ExpectedGeneration, stop),
+            VolumeChange.Share => new ImageLabels(work).ShareAsync(volume, change.ExpectedGeneration),
+            VolumeChange.Describe to => new ImageLabels(work).DescribeAsync(volume, to.Alias, change.ExpectedGeneration),
+            VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, told, stop),
+            VolumeChange.Squash asked => DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, told, stop),
+            VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, told, stop),
+            VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
+                "only volumes on local storage can be reset on each activation. " +
+                "In this domain, create a new volume with 'spm volume create --parent TEMPLATE'."),
+            VolumeChange.Set to => new ImageFacts(work).SetAsync(volume, to),
+            _ => throw new InvalidOperationException("a closed set of changes"),
+        };
+    }
+
+    /// <summary>Parents whose only child was taken back.</summary>
+    public async Task TidyRolesAsync()
+    {
+        foreach (var volume in work.Volumes.Where(volume => volume.Slot is { Role: VolumeRole.Internal } && work.ChildrenOf(volume).Count == 0))
+        {
+            try
+            {
+                using var locked = work.Locks.Take([volume.Uuid]);
+                await new ImageLabels(work).ChildLeftAsync(volume.Uuid);
+            }
+            catch (Refusal)
+            {
+                // Somebody makes a snapshot of it right now: then it is none.
+            }
+        }
+    }
+
+    async Task<VolumeInfo> DeleteSnapshotAsync(VolumeInfo disk, string name, RequestId? id, IProgress<double> progress, CancellationToken stop)
+    {
+        var (upper, lower) = SnapshotList.Find(work.Chain(disk), name);
+        ImageMerge.Check(work, upper);
+        if (!lower.Slot!.IsSnapshot())
+        {
+            // So that its name goes, and not the disk's.
+            using var locked = work.Locks.Take([lower.Uuid]);
+            await work.WriteSlotAsync(lower, slot => slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds));
+        }
+        return await Merge().MergeAsync(upper, id, null, progress, stop);
+    }
+
+    ImageResize Resize() => new(work, imager.Content);
+
+    ImageMerge Merge() => new(work, imager.Content, policy);
+}

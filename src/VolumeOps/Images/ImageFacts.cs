@@ -1,0 +1,62 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>What a person says of a volume against what an interrupted operation left there: one write of its slot.</summary>
+sealed class ImageFacts(ImageWork work)
+{
+    public async Task<VolumeInfo> SetAsync(VolumeInfo volume, VolumeChange.Set change)
+    {
+        if (change is { Description: null, Legality: null, NextGeneration: false })
+        {
+            throw Refusal.Invalid("no change was specified. Add --description, --legality or --next-generation.");
+        }
+        var legality = change.Legality?.ToLowerInvariant() switch
+        {
+            null => (VolumeLegality?)null,
+            "legal" => VolumeLegality.Legal,
+            "illegal" => VolumeLegality.Illegal,
+            _ => throw Refusal.Invalid($"legality '{change.Legality}' is unknown; use 'legal' or 'illegal'."),
+        };
+        using var locked = work.Locks.Take([volume.Uuid]);
+        // A description changes nothing for a guest; what makes a volume unusable, or usable, waits until nobody uses it.
+        await using var hold = legality is null && !change.NextGeneration ? null : await work.HoldAsync([volume]);
+        volume = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be changed"), change.ExpectedGeneration);
+        var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why.");
+        if (!volume.Tags.IsUsable)
+        {
+            throw Refusal.Conflict($"volume {volume.Name} cannot be changed: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
+        }
+        if (legality is not null && work.IsInUse(volume))
+        {
+            // A merge that goes on takes LEGAL for "not begun": half of it would be forgotten.
+            throw Refusal.Unavailable(
+                $"volume {volume.Name} is part of an unfinished operation. 'spm journal show' shows what it is waiting for.");
+        }
+        VolumeSlot Changed(VolumeSlot now)
+        {
+            var next = now with { Description = change.Description ?? now.Description, Legality = legality ?? now.Legality };
+            return change.NextGeneration || change.ExpectedGeneration is not null ? next.WithNextGeneration() : next;
+        }
+        if (change.Description is null)
+        {
+            ImageWork.RefuseOverfull(volume, "cannot be changed", Changed);
+        }
+        else if (Changed(slot).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
+        {
+            throw Refusal.Invalid(
+                $"the description does not fit in the volume's slot ({Explanation.Of(error, "")}). " +
+                $"It must be one line of at most {VolumeSlot.MaximumDescriptionCharacters} characters.");
+        }
+        if (legality is VolumeLegality.Legal && volume.Has(VolumeProblemKind.HalfMerged))
+        {
+            await work.MarkPartAsync(volume, null);
+        }
+        volume = await work.WriteSlotAsync(volume, Changed);
+        work.Fenced(volume.Name);
+        return volume;
+    }
+}

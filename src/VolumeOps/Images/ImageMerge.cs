@@ -1,0 +1,285 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>Writes what a volume holds into its parent and takes the volume out of the chain, while no guest uses any of it.</summary>
+/// <remarks><code>
+/// step                                          interrupted after it
+/// 0 the journal names it
+/// 1 the parent gets the space and the size of   taken back; 'reduce' gives the space back
+///   the disk that it will need
+/// 2 the parent's slot says ILLEGAL              goes on. Read through the volume above everything is as it was
+/// 3 the content goes down                       again: the volume above still has all of it
+/// 4 the child's header and slot name the parent again, the same
+/// 5 the volume's slot says ILLEGAL              goes on with 6: below is all of it, and nothing is above
+/// 6 the parent's slot says LEGAL, GEN + 1       goes on with 7
+/// 7 the volume is deleted
+/// </code>Nobody writes to a parent that is ILLEGAL, so each step done twice ends the same.
+/// <para>When QEMU refuses step 1 or 3 it would refuse it again: the parent is made LEGAL, and the merge has not happened.</para></remarks>
+sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
+{
+    public async Task<VolumeInfo> MergeAsync(VolumeInfo top, RequestId? id, int? generation, IProgress<double> progress, CancellationToken stop)
+    {
+        var (below, child) = Check(work, top);
+        using var locked = Lock(top, below, child);
+        JournalRecord.Begun? operation = null;
+        try
+        {
+            await using (await work.HoldAsync(All(top, below, child)))
+            {
+                var (belowNow, childNow) = Check(work, ImageWork.Expect(work.Find(top.Name), generation));
+                if ((belowNow.Uuid, childNow?.Uuid) != (below.Uuid, child?.Uuid))
+                {
+                    throw Refusal.Conflict($"the chain of volume {top.Name} changed in the meantime; check it and try again.");
+                }
+                // Refused later, it would leave a parent that is marked and cannot be used.
+                await tool.CheckAsync([.. work.Chain(work.Find(top.Name)).Concat(child is null ? [] : [work.Find(child.Name)]).Select(work.Layer)]);
+                operation = await work.BeginAsync(OperationKind.Merge, id, top);
+                await MoveAsync(operation, top, below, child, progress, stop);
+            }
+            return await EndAsync(operation, top, below);
+        }
+        finally
+        {
+            if (operation is not null)
+            {
+                work.Leave(operation);
+            }
+        }
+    }
+
+    /// <summary>One that a former SPM left open.</summary>
+    public async Task<OperationOutcome> ResumeAsync(VolumeInfo top, JournalRecord.Begun operation)
+    {
+        var below = work.Find(top.Parent)
+            ?? throw Refusal.Conflict($"the parent of volume {top.Name}, into which it was being merged, is missing; see 'spm domain check --lun'.");
+        // From the LUN: a write whose answer was an error may have landed.
+        await work.RefreshAsync(top);
+        await work.RefreshAsync(below);
+        (top, below) = (work.Find(top.Name), work.Find(below.Name));
+        if (top.Slot is null || below.Slot is null)
+        {
+            throw Refusal.Conflict(
+                $"the slot of volume {(top.Slot is null ? top : below).Name} is not valid, so its merge cannot continue; " +
+                "'spm domain check --lun' shows why.");
+        }
+        if ((top.Slot.Legality, below.Slot.Legality) == (VolumeLegality.Legal, VolumeLegality.Legal))
+        {
+            work.End(operation, OperationOutcome.Undone);
+            return OperationOutcome.Undone;
+        }
+        // One that names the parent already, because step 4 was done.
+        var child = work.ChildrenOf(top).Concat(work.ChildrenOf(below)).FirstOrDefault(other => other.Uuid != top.Uuid);
+        using var locked = Lock(top, below, child);
+        await using (await work.HoldAsync(All(top, below, child)))
+        {
+            await MoveAsync(operation, top, below, child, new Progress<double>(), CancellationToken.None);
+        }
+        await EndAsync(operation, top, below);
+        return OperationOutcome.Done;
+    }
+
+    /// <summary>Steps 1 to 6, under our entries in the map.</summary>
+    async Task MoveAsync(JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
+    {
+        (top, below) = (work.Find(top.Name), work.Find(below.Name));
+        if (top.Slot!.Legality == VolumeLegality.Legal)
+        {
+            below = await BringDownAsync(operation, top, below, child, progress, stop);
+            top = await work.WriteSlotAsync(top, slot => slot with { Legality = VolumeLegality.Illegal });
+        }
+        if (below.Slot!.Legality != VolumeLegality.Legal)
+        {
+            await work.WriteSlotAsync(below, slot => (slot.MergedWith(top.Slot!) with
+            {
+                Legality = VolumeLegality.Legal,
+                Role = child is null ? VolumeRole.Leaf : VolumeRole.Internal,
+                CapacityBytes = Math.Max(slot.CapacityBytes, top.Slot!.CapacityBytes),
+            }).WithNextGeneration());
+        }
+        work.Fenced(top.Name);
+    }
+
+    /// <summary>Step 7: without our entries, which a removal takes for a user's.</summary>
+    async Task<VolumeInfo> EndAsync(JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below)
+    {
+        await work.DeleteAsync(top);
+        work.End(operation, OperationOutcome.Done);
+        return work.Find(below.Name);
+    }
+
+    async Task<VolumeInfo> BringDownAsync(
+        JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
+    {
+        // One that names the parent already was read through it since: all of the content is there.
+        if (child?.Slot?.Parent != below.Uuid)
+        {
+            var had = below.AllocatedBytes;
+            below = await WriteDownAsync(operation, top, below, child, progress, stop);
+            if (below.Tags.PartOf is not null)
+            {
+                await work.MarkPartAsync(below, null);
+            }
+            below = await GiveBackAsync(below, had, top.Slot!.CapacityBytes, isLeaf: child is null, stop);
+        }
+        if (child is not null)
+        {
+            await work.NameParentAsync(work.Find(child.Name), below.Uuid);
+        }
+        return below;
+    }
+
+    async Task<VolumeInfo> WriteDownAsync(
+        JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
+    {
+        var isMarked = below.Slot!.Legality != VolumeLegality.Legal;
+        try
+        {
+            below = isMarked ? below : await MakeRoomAsync(top, below, stop);
+            // A merge below a guest raises the capacity in the slot before QEMU resizes the image.
+            if (below.Slot!.Format == VolumeFormat.Cow && (top.Slot!.CapacityBytes > below.Slot.CapacityBytes || below.Tags.PartOf is not null))
+            {
+                // By itself and before the mark: an image that QEMU will not resize is found out here.
+                await tool.ResizeAsync(work.Layer(below), top.Slot.CapacityBytes, work.MayWrite, stop);
+            }
+            if (!isMarked)
+            {
+                below = await work.WriteSlotAsync(below, slot => slot with { Legality = VolumeLegality.Illegal });
+                isMarked = true;
+            }
+            await tool.CommitAsync([.. work.Chain(top).Select(work.Layer)], work.MayWrite, progress, stop);
+            if (child is not null)
+            {
+                await tool.NameParentAsync(work.Layer(work.Find(child.Name)), work.Layer(below), work.MayWrite, stop);
+            }
+            return below;
+        }
+        catch (Refusal why) when (work.MayWrite())
+        {
+            if (isMarked)
+            {
+                // First: once it is LEGAL, it could be taken for what it was before.
+                await work.MarkPartAsync(below, top.Uuid);
+                await work.WriteSlotAsync(work.Find(below.Name), slot => slot with { Legality = VolumeLegality.Legal });
+            }
+            work.End(operation, OperationOutcome.Undone);
+            throw isMarked ? TakenBack(top, below, why) : why;
+        }
+    }
+
+    static Refusal TakenBack(VolumeInfo top, VolumeInfo below, Refusal why) => new(why.Code,
+        $"{why.Message.TrimEnd('.')}. The merge was rolled back: volume {top.Name} has the same content as before and can be used. Its " +
+        $"parent {below.Name} may already contain part of its data and can only be used through it. " +
+        $"Fix the cause and merge again, or copy the disk into a single volume with 'spm volume create --from {top.Name}'.");
+
+    /// <summary>What was taken for the merge and is not needed. It is not part of it: 'reduce' does the same at any time.</summary>
+    async Task<VolumeInfo> GiveBackAsync(VolumeInfo below, long had, long capacityBytes, bool isLeaf, CancellationToken stop)
+    {
+        if (work.Find(below.Name) is var now && now.AllocatedBytes <= had)
+        {
+            return now;
+        }
+        try
+        {
+            var end = await tool.EndOffsetAsync(work.Layer(now), stop);
+            var size = Math.Max(had, CowSizes.OptimalBytes(end, capacityBytes, isLeaf, policy.MinimumChunkBytes, work.ExtentBytes));
+            if (size < now.AllocatedBytes)
+            {
+                await work.ReduceAsync(now, size);
+            }
+        }
+        catch (Refusal) when (work.MayWrite())
+        {
+            // It keeps what it has.
+        }
+        return work.Find(below.Name);
+    }
+
+    IDisposable Lock(VolumeInfo top, VolumeInfo below, VolumeInfo? child) => work.Locks.Take(All(top, below, child).Select(volume => volume.Uuid));
+
+    static VolumeInfo[] All(VolumeInfo top, VolumeInfo below, VolumeInfo? child) => child is null ? [top, below] : [top, below, child];
+
+    public static (VolumeInfo Below, VolumeInfo? Child) Check(ImageWork work, VolumeInfo top)
+    {
+        ImageWork.Alone(ImageWork.Usable(top, "cannot be merged"), "cannot be merged");
+        if (top.Parent == Guid.Empty)
+        {
+            throw Refusal.Conflict($"volume {top.Name} cannot be merged: it has no parent.");
+        }
+        if (top.Slot!.Role == VolumeRole.Shared)
+        {
+            throw Refusal.Conflict($"volume {top.Name} is a template and cannot be merged.");
+        }
+        var children = work.ChildrenOf(top);
+        if (children.Count > 1)
+        {
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: it is the parent of {children.Count} volumes. " +
+                "Merge or delete all but one of them first.");
+        }
+        var below = LiveMarks.Unmarked(work.Chain(top)[1], "cannot be a merge target");
+        if (below.Slot is not { Legality: VolumeLegality.Legal } slot)
+        {
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: its parent {below.Name} cannot be used: " +
+                $"{string.Join("; ", below.Problems.Select(p => p.Text))}.");
+        }
+        if (slot.CapacityBytes > top.Slot.CapacityBytes)
+        {
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: its virtual size of {SizeText.Format(top.Slot.CapacityBytes)} is smaller than its " +
+                "parent's, so the end of the parent's disk would reappear. Resize it first.");
+        }
+        if (slot.Role == VolumeRole.Shared)
+        {
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: its parent {below.Name} is a template, which must not change. " +
+                $"Create an independent copy with 'spm volume create --from {top.Name}' instead.");
+        }
+        if (work.ChildrenOf(below) is { Count: > 1 } others)
+        {
+            throw Refusal.Conflict(
+                $"volume {top.Name} cannot be merged: {others.First(other => other.Uuid != top.Uuid).Name} has the same parent and would " +
+                "see the change.");
+        }
+        // The longest that steps 2 to 6 write.
+        ImageWork.RefuseOverfull(top, "cannot be merged", now => now with { Legality = VolumeLegality.Illegal });
+        ImageWork.RefuseOverfull(below,
+            "cannot be a merge target", now => (now.MergedWith(top.Slot) with
+            {
+                Legality = VolumeLegality.Illegal, CapacityBytes = top.Slot.CapacityBytes, Role = VolumeRole.Internal,
+            }).WithNextGeneration());
+        return (below, children.FirstOrDefault());
+    }
+
+    async Task<VolumeInfo> MakeRoomAsync(VolumeInfo top, VolumeInfo below, CancellationToken stop)
+    {
+        var capacity = Math.Max(top.Slot!.CapacityBytes, below.Slot!.CapacityBytes);
+        long needed;
+        if (below.Slot.Format == VolumeFormat.Raw)
+        {
+            if (capacity > below.Slot.CapacityBytes)
+            {
+                throw Refusal.Conflict(
+                    $"volume {top.Name} cannot be merged: its virtual size is {SizeText.Format(capacity)}, but its raw parent " +
+                    $"{below.Name} has only {SizeText.Format(below.Slot.CapacityBytes)}. Extend the parent first.");
+            }
+            needed = below.AllocatedBytes;
+        }
+        else
+        {
+            // Only what it lacks: a guest that wrote the same blocks again needs nothing, and a person merges to get space.
+            var end = await tool.UnionEndAsync(work.Layer(top), work.Layer(below), capacity, stop);
+            needed = Math.Min(CowSizes.RoundUp(end, work.ExtentBytes), CowSizes.MaximumBytes(capacity, work.ExtentBytes));
+        }
+        if (needed > below.AllocatedBytes)
+        {
+            await work.ExtendAsync(below, needed);
+        }
+        return work.Find(below.Name);
+    }
+}

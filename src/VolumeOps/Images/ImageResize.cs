@@ -1,0 +1,107 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>Makes the disk of a thin volume larger, while no guest uses it.</summary>
+/// <remarks>
+/// The header first, then the slot: in between the disk is already larger than the slot says, which harms nobody; the operation is in
+/// the journal, and goes on. Absolute sizes, so that asking twice resizes once.
+/// </remarks>
+sealed class ImageResize(ImageWork work, IImageTool tool)
+{
+    public async Task<VolumeInfo> ResizeAsync(VolumeInfo volume, long capacityBytes, RequestId? id, int? generation, CancellationToken stop)
+    {
+        Check(volume, capacityBytes);
+        var capacity = CowSizes.RoundCapacity(capacityBytes);
+        using var locked = work.Locks.Take([volume.Uuid]);
+        await using var hold = await work.HoldAsync([volume]);
+        volume = ImageWork.Expect(work.Find(volume.Name), generation);
+        Check(volume, capacityBytes);
+        if (work.ChildrenOf(volume) is [var child, ..])
+        {
+            throw Refusal.Conflict(
+                $"volume {volume.Name} cannot be resized: it is the parent of {child.Name}. Resize that volume instead.");
+        }
+        if (work.IsMerging(volume))
+        {
+            throw Refusal.Unavailable(
+                $"volume {volume.Name} is being merged into its parent. 'spm journal show' shows what the merge is waiting for.");
+        }
+        ImageWork.RefuseOverfull(volume, "cannot be resized", slot => Resized(slot, capacity));
+        using var promised = work.Promise(volume.Uuid, CowSizes.MaximumBytes(capacity, work.ExtentBytes), $"volume {volume.Name} was not resized");
+        var operation = await work.BeginAsync(OperationKind.Resize, id, volume, capacity);
+        try
+        {
+            return await GrowAsync(volume, operation, stop);
+        }
+        finally
+        {
+            work.Leave(operation);
+        }
+    }
+
+    /// <summary>One that a former SPM left open. Whoever uses the volume now is waited for.</summary>
+    public async Task ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation)
+    {
+        using var locked = work.Locks.Take([volume.Uuid]);
+        await using var hold = await work.HoldAsync([volume]);
+        await GrowAsync(work.Find(volume.Name), operation, CancellationToken.None);
+    }
+
+    async Task<VolumeInfo> GrowAsync(VolumeInfo volume, JournalRecord.Begun operation, CancellationToken stop)
+    {
+        if (volume.Slot is not { } slot)
+        {
+            throw Refusal.Conflict($"the slot of volume {volume.Name} is not valid; 'spm domain check --lun' shows why.");
+        }
+        if (slot.CapacityBytes < operation.ToBytes)
+        {
+            try
+            {
+                ImageWork.RefuseOverfull(volume, "cannot be resized", now => Resized(now, operation.ToBytes));
+                var has = await tool.ResizeAsync(work.Layer(volume), operation.ToBytes, work.MayWrite, stop);
+                volume = await work.WriteSlotAsync(volume, now => Resized(now, has));
+            }
+            catch (Refusal) when (work.MayWrite())
+            {
+                // It would be refused next time, too. At worst the header says more than the slot, until somebody asks for a larger size again.
+                work.End(operation, OperationOutcome.Undone);
+                throw;
+            }
+            work.Fenced(volume.Name);
+        }
+        work.End(operation, OperationOutcome.Done);
+        return volume;
+    }
+
+    static VolumeSlot Resized(VolumeSlot slot, long capacityBytes) => (slot with { CapacityBytes = capacityBytes }).WithNextGeneration();
+
+    public static void Check(VolumeInfo volume, long capacityBytes)
+    {
+        var slot = ImageWork.Usable(volume, "cannot be resized").Slot!;
+        if (slot.Format == VolumeFormat.Raw)
+        {
+            throw Refusal.Conflict($"volume {volume.Name} is raw: use 'spm volume extend' to enlarge it.");
+        }
+        if (slot.Role == VolumeRole.Shared)
+        {
+            throw Refusal.Conflict($"volume {volume.Name} is a template: volumes created from it rely on it not changing.");
+        }
+        if (capacityBytes <= 0 || capacityBytes > DomainLimits.LargestDiskBytes)
+        {
+            throw Refusal.Invalid(
+                $"a virtual size of {capacityBytes} bytes is out of range; " +
+                $"the maximum is {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
+        }
+        if (CowSizes.RoundCapacity(capacityBytes) < slot.CapacityBytes)
+        {
+            throw Refusal.Conflict(
+                $"volume {volume.Name} has a virtual size of {SizeText.Format(slot.CapacityBytes)} and cannot be shrunk: " +
+                $"the guest's data beyond {SizeText.Format(capacityBytes)} would be lost.");
+        }
+    }
+}

@@ -1,0 +1,155 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>This SPM's own pool as the one that a volume leaves.</summary>
+abstract class MoveSource(ImageWork work) : IMoveSource
+{
+    public abstract Guid Domain { get; }
+
+    /// <inheritdoc cref="ILeavingChain.ExtentBytes"/>
+    protected abstract long ExtentBytes { get; }
+
+    /// <returns>Null when there is none; judged under a fence that held afterwards, too.</returns>
+    public VolumeInfo? Find(string reference)
+    {
+        try
+        {
+            return work.Find(reference);
+        }
+        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
+        {
+            // R1: whoever is told that it is gone uses its copy from then on.
+            Fenced();
+            return null;
+        }
+    }
+
+    /// <exception cref="Refusal">Another domain is meant, or the fence is closed.</exception>
+    public bool Has(DepartureRequest request) => request.From == Domain
+        ? Find(request.Volume) is not null
+        : throw Refusal.Conflict($"this node serves domain {Domain}, not {request.From}: use a node of that domain.");
+
+    /// <summary>Keeps a volume for another domain until that one has it; then it is removed here.</summary>
+    /// <returns>As it was.</returns>
+    public async Task<VolumeReply> LeaveAsync(string reference, Departure departure, Func<VolumeInfo, VolumeReply> describe, CancellationToken stop)
+    {
+        VolumeReply? left = null;
+        var had = await DepartAsync(reference, async leaving =>
+        {
+            left = describe(work.Find(leaving.Volumes[0].Uuid)!) with { State = "moved" };
+            await departure.RunAsync(leaving, work.MayWrite, stop);
+        });
+        return had ? left! : throw Refusal.NotFound($"volume {reference} has just been deleted.");
+    }
+
+    public static Task<VolumeReply> LeftBefore(Guid volume) => throw Refusal.Conflict(
+        $"this request has already moved volume {volume} to another domain. Use a new request id.");
+
+    public async Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy)
+    {
+        if (Find(reference) is not { } leaf)
+        {
+            return false;
+        }
+        await DepartAsync(Movable(leaf), copy);
+        return true;
+    }
+
+    /// <summary>R10, R13: nobody activates any of it from before the copy until the mark is there, which nobody activates either.</summary>
+    async Task DepartAsync(IReadOnlyList<VolumeInfo> chain, Func<ILeavingChain, Task> copy)
+    {
+        using var locked = work.Locks.Take(chain.Select(volume => volume.Uuid));
+        LettingGo? going = null;
+        try
+        {
+            await using (await work.HoldAsync(chain))
+            {
+                var now = Movable(work.Find(chain[0].Name));
+                if (!now.Select(volume => volume.Uuid).SequenceEqual(chain.Select(volume => volume.Uuid)))
+                {
+                    throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed in the meantime; check it and try again.");
+                }
+                await work.RefuseCoveredAsync(now[0]);
+                await copy(new Leaving(this, await DescribeAsync(now), now));
+                going = await LetGoAsync(now);
+            }
+            // Without our entries, which a removal takes for a user's.
+            await going.RemoveAsync();
+        }
+        finally
+        {
+            going?.End();
+        }
+        work.Fenced(chain[0].Name);
+    }
+
+    /// <summary>The volume and all below it, if nobody else is read through any of them.</summary>
+    IReadOnlyList<VolumeInfo> Movable(VolumeInfo leaf)
+    {
+        var chain = work.Chain(ImageWork.Usable(leaf, "cannot be moved"));
+        foreach (var (layer, above) in chain.Zip(chain.Prepend(null)))
+        {
+            // Its tags stay here.
+            ImageWork.Alone(ImageWork.Usable(layer, $"is a backing volume of {leaf.Name} and cannot be moved"), "cannot be moved");
+            if (work.ChildrenOf(layer).FirstOrDefault(child => child.Uuid != above?.Uuid) is { } other)
+            {
+                throw Refusal.Conflict(above is null
+                    ? $"volume {leaf.Name} cannot be moved: it is the parent of {other.Name}. Move the volume at the top of the chain; " +
+                      "all volumes below it move with it."
+                    : $"volume {leaf.Name} cannot be moved: {other.Name} also depends on {layer.Name}. " +
+                      "Use 'spm volume export' and 'spm volume import', which flatten the chain into one disk.");
+            }
+            if (layer.Slot!.Role == VolumeRole.Shared && above is not null)
+            {
+                throw Refusal.Conflict(
+                    $"volume {leaf.Name} cannot be moved: it depends on the template {layer.Name}, which stays in this domain. " +
+                    "Use 'spm volume export' and 'spm volume import', which create an independent disk.");
+            }
+        }
+        return chain;
+    }
+
+    void Fenced()
+    {
+        if (!work.MayWrite())
+        {
+            throw Refusal.NotLeader("this host stopped being SPM of the source domain. The volume stays there; try again.");
+        }
+    }
+
+    /// <summary>One step by which all of it goes, or nothing; under the hold.</summary>
+    protected abstract Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain);
+
+    protected virtual Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => Task.FromResult<IReadOnlyList<MovedVolume>>([.. chain.Select(MovedVolume.Of)]);
+
+    /// <summary>Where it is; while it is held.</summary>
+    protected abstract SegmentTable Table(VolumeInfo volume);
+
+    /// <param name="RemoveAsync">What is left to do without the hold.</param>
+    /// <param name="End">Whatever became of it.</param>
+    protected sealed record LettingGo(Func<Task> RemoveAsync, Action End);
+
+    sealed class Leaving(MoveSource source, IReadOnlyList<MovedVolume> volumes, IReadOnlyList<VolumeInfo> chain) : ILeavingChain
+    {
+        readonly Dictionary<Guid, SegmentTable> places = chain.ToDictionary(volume => volume.Uuid, source.Table);
+
+        public long ExtentBytes => source.ExtentBytes;
+
+        public IReadOnlyList<MovedVolume> Volumes => volumes;
+
+        /// <summary>Asked afterwards, too: what was read beyond the deadline may be half of another SPM's change.</summary>
+        public async Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into)
+        {
+            source.Fenced();
+            foreach (var piece in places[volume].Locate(offsetBytes, into.Length))
+            {
+                await piece.Device.ReadAsync(piece.DeviceOffsetBytes, into[..(int)piece.LengthBytes]);
+                into = into[(int)piece.LengthBytes..];
+            }
+            source.Fenced();
+        }
+    }
+}

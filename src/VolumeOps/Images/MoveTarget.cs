@@ -1,0 +1,69 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>This SPM's own pool as the one that a volume comes to.</summary>
+abstract class MoveTarget(ImageWork work)
+{
+    public abstract Guid Domain { get; }
+
+    /// <inheritdoc cref="ILeavingChain.ExtentBytes"/>
+    public abstract long ExtentBytes { get; }
+
+    /// <summary>What a new volume has reads as zeros.</summary>
+    public virtual bool BeginsEmpty => false;
+
+    public Func<bool> Holds => work.MayWrite;
+
+    /// <summary>R1: what is said rests on a term that still lasts.</summary>
+    public void Fenced(string volume) => work.Fenced(volume);
+
+    public VolumeInfo? Find(Guid volume) => work.Find(volume);
+
+    /// <summary>From here on nobody else deletes them, and no second move of the same volumes takes one's copy for what a crash left.</summary>
+    public IDisposable Lock(IEnumerable<Guid> volumes) => work.Locks.Take(volumes);
+
+    public abstract IReadOnlyList<VolumeSegment> Segments(string volume, IReadOnlyList<SegmentReply> segments);
+
+    /// <summary>Makes it, marked as being moved from there, ILLEGAL, and filled.</summary>
+    public abstract Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop);
+
+    /// <summary>They are gone from where they came from: from here on they are this domain's.</summary>
+    public abstract Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain);
+
+    /// <summary>What an earlier attempt left here. The source is there: this was never used.</summary>
+    public async Task TakeBackAsync(Guid from, IReadOnlyList<MovedVolume> chain)
+    {
+        foreach (var volume in chain.Select(volume => work.Find(volume.Uuid)).OfType<VolumeInfo>())
+        {
+            if (volume.Tags.Initializing)
+            {
+                throw Refusal.Unavailable(
+                    $"an incomplete copy of volume {volume.Name} from an earlier attempt is being deleted in the target domain. " +
+                    "Try again in a moment; 'spm journal show' shows what the deletion is waiting for.");
+            }
+            if (volume.Tags.MovedFrom != from)
+            {
+                throw Refusal.Conflict(
+                    $"the target domain already has a volume {volume.Name}, which does not come from an earlier attempt at this move. " +
+                    "It was not changed; delete it first if it is not needed.");
+            }
+            await DeleteAsync(volume);
+        }
+    }
+
+    /// <summary>All that came from there under this name, leaf first; null when there is none.</summary>
+    public IReadOnlyList<VolumeInfo>? Arrived(Guid from, string reference) =>
+        VolumeReference.Resolve(reference, work.Volumes.Where(volume => volume.Tags.MovedFrom == from)) switch
+        {
+            VolumeResolution.Found found when work.ChildrenOf(found.Volume).Count == 0 => work.Chain(found.Volume),
+            VolumeResolution.Found found => throw Refusal.Conflict(
+                $"volume {found.Volume.Name} was moved as part of a chain; specify the volume at the top of the chain."),
+            VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),
+            _ => null,
+        };
+
+    protected abstract Task DeleteAsync(VolumeInfo volume);
+}

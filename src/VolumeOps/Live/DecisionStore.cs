@@ -1,0 +1,60 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.SpmVolume;
+
+namespace OvirtSpm.VolumeOps.Live;
+
+/// <summary>G2: the verdicts on the storage. Each host writes its own; the SPM reads them.</summary>
+sealed class DecisionStore(IControlArea ground)
+{
+    readonly SemaphoreSlim writing = new(1);
+
+    /// <exception cref="Refusal">Neither copy can be believed.</exception>
+    public async Task<bool> HasAsync(int host, ulong operation) => (await ReadAsync(host)).Newest?.Operations.Contains(operation) ?? false;
+
+    /// <summary>Did the node of this life write its record? An older version writes none.</summary>
+    public async Task<bool> IsWrittenAsync(int host, ulong generation) => (await ReadAsync(host)).Of(generation) is not null;
+
+    /// <summary>On return both copies have it: one that is damaged later must not bring back what was there before.</summary>
+    /// <param name="mayBeLost">No volume has a mark of this host, so a damaged record is written anew.</param>
+    public async Task ChangeAsync(int host, ulong generation, Func<IEnumerable<ulong>, IEnumerable<ulong>> change, bool mayBeLost = false)
+    {
+        await writing.WaitAsync();
+        try
+        {
+            var copies = await ReadAsync(host, mayBeLost);
+            var next = new VerdictRecord(ground.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
+            if (next.Operations.Count > VerdictRecord.MostOperations)
+            {
+                throw Refusal.Unavailable(
+                    $"{VerdictRecord.MostOperations} operations of this host are waiting for the SPM. Try again when they have finished.");
+            }
+            var sector = new byte[ground.Layout.SectorSize];
+            next.Format(sector);
+            await ground.Spm.WriteAsync(ground.Layout.VerdictOffsetBytes(host, copies.NextCopy), sector);
+            await ground.Spm.WriteAsync(ground.Layout.VerdictOffsetBytes(host, 1 - copies.NextCopy), sector);
+        }
+        finally
+        {
+            writing.Release();
+        }
+    }
+
+    async Task<RecordCopies<VerdictRecord>> ReadAsync(int host, bool mayBeLost = false)
+    {
+        var (first, second) = (await ReadCopyAsync(host, 0), await ReadCopyAsync(host, 1));
+        return first.IsDamaged && second.IsDamaged && !mayBeLost
+            ? throw Refusal.Damaged(
+                $"both copies of the commit decisions of host id {host} are damaged. " +
+                "Its node rewrites them at startup if no volume is waiting for a decision.")
+            : new RecordCopies<VerdictRecord>(first.Record, second.Record);
+    }
+
+    async Task<(VerdictRecord? Record, bool IsDamaged)> ReadCopyAsync(int host, int copy)
+    {
+        var sector = new byte[ground.Layout.SectorSize];
+        await ground.Spm.ReadAsync(ground.Layout.VerdictOffsetBytes(host, copy), sector);
+        var error = VerdictRecord.TryParse(sector, ground.Superblock.Pool, host, out var record);
+        return (record, error is not (OvirtSpm.Formats.RecordError.None or OvirtSpm.Formats.RecordError.Empty));
+    }
+}

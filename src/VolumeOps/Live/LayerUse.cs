@@ -1,0 +1,14 @@
+namespace OvirtSpm.VolumeOps.Live;
+
+/// <summary>What a volume is to the guest that has it open.</summary>
+enum LayerUse
+{
+    /// <summary>The guest writes it.</summary>
+    Top,
+
+    /// <summary>It is only read, through the volume above it.</summary>
+    Below,
+
+    /// <summary>It lies below, and a merge writes it.</summary>
+    Target,
+}

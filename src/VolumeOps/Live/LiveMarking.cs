@@ -1,0 +1,150 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.VolumeOps.Live;
+
+/// <summary>Creates a volume whose slot has a mark from the beginning. The caller has locked its parent.</summary>
+delegate Task<VolumeInfo> CreateMarked(CreateVolumeRequest request, Func<VolumeSlot, VolumeSlot> amend);
+
+/// <summary>G1: how operations begin. All that can be refused is refused before the first mark; asked again, what is missing is added.</summary>
+sealed class LiveMarking(ImageWork work, CreateMarked create)
+{
+    /// <param name="mark">Names the host and the operation.</param>
+    public Task BeginAsync(LiveStep step, LiveMark mark) => step switch
+    {
+        LiveStep.Overlays asked => OverlaysAsync(asked.Layers, mark with { Kind = LiveKind.Overlay, Text = SnapshotList.Checked(asked.Name, "snapshot") }),
+        LiveStep.Scratch asked => ScratchAsync(asked.Layers, mark with { Kind = LiveKind.Spare }),
+        LiveStep.Arrival asked => ArrivalAsync(asked, mark with { Kind = LiveKind.Arrival }),
+        LiveStep.Departure asked => DepartureAsync(asked.Volume, mark with { Kind = LiveKind.Departure }),
+        LiveStep.Join asked => JoinAsync(asked, mark),
+        LiveStep.Enlarge asked => EnlargeAsync(asked, mark with { Kind = LiveKind.Resize }),
+        _ => throw new InvalidOperationException("a closed set of steps"),
+    };
+
+    /// <summary>An empty volume on another one, with the name of a disk.</summary>
+    public Task<VolumeInfo> OverlayAsync(NewLayer layer, VolumeInfo disk, LiveMark mark) => create(
+        new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null, Parent: $"{layer.Disk}"),
+        slot => mark.On(slot with { Description = disk.Slot!.Description, DiskType = disk.Slot.DiskType }));
+
+    async Task OverlaysAsync(IReadOnlyList<NewLayer> layers, LiveMark mark)
+    {
+        using var locked = work.Locks.Take(layers.Select(layer => layer.Disk));
+        var missing = layers.Where(layer => work.Find(layer.Volume) is not { Tags.Initializing: false }).ToList();
+        foreach (var layer in missing)
+        {
+            SnapshotList.CheckNew(await UsedAsync(layer.Disk, mark), work.Volumes, mark.Text);
+        }
+        await Task.WhenAll(missing.Select(layer => OverlayAsync(layer, work.Find($"{layer.Disk}"), mark)));
+    }
+
+    async Task ScratchAsync(IReadOnlyList<NewLayer> layers, LiveMark mark) =>
+        await Task.WhenAll(layers.Select(layer => create(new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null), mark.On)));
+
+    async Task ArrivalAsync(LiveStep.Arrival asked, LiveMark mark)
+    {
+        if (work.Find(asked.Volume) is { Tags.Initializing: false } there && there.Mark != mark)
+        {
+            throw Refusal.Conflict(
+                $"volume {asked.Volume} already exists in the other pool. " +
+                "If an earlier move left it there, delete the copy that no guest has used since.");
+        }
+        // QEMU writes all of a raw target.
+        await create(new CreateVolumeRequest($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true), slot => mark.On(slot with { Description = asked.Description }));
+    }
+
+    async Task DepartureAsync(Guid uuid, LiveMark mark)
+    {
+        using var locked = work.Locks.Take([uuid]);
+        if (await UsedAsync(uuid, mark) is var disk && disk.Mark != mark)
+        {
+            RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "cannot be moved"));
+            await MarkAsync(disk, mark.On);
+        }
+    }
+
+    async Task EnlargeAsync(LiveStep.Enlarge asked, LiveMark mark)
+    {
+        using var locked = work.Locks.Take([asked.Volume]);
+        if (await UsedAsync(asked.Volume, mark) is var disk && disk.Mark?.Operation != mark.Operation)
+        {
+            ImageResize.Check(SnapshotList.Top(disk, work.Volumes, "cannot be resized"), asked.SizeBytes);
+            var capacity = CowSizes.RoundCapacity(asked.SizeBytes);
+            using var promised = work.Promise(disk.Uuid, CowSizes.MaximumBytes(capacity, work.ExtentBytes), $"volume {disk.Name} was not resized");
+            await MarkAsync(disk, slot => (mark with { Text = $"{slot.CapacityBytes}" }).On(slot with { CapacityBytes = capacity }).WithNextGeneration());
+        }
+    }
+
+    async Task JoinAsync(LiveStep.Join asked, LiveMark mark)
+    {
+        using var locked = work.LockLeaving(work.Find($"{asked.Volume}"));
+        var upper = await UsedAsync(asked.Volume, mark);
+        var lower = work.Chain(upper).ElementAtOrDefault(1) ?? throw Refusal.Conflict(
+            $"volume {upper.Name} cannot be merged: it has no parent.");
+        VolumeSlot Prepared(VolumeSlot slot)
+        {
+            slot = asked.DeletesSnapshot && !slot.IsSnapshot() ? slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds) : slot;
+            // The SPM extends a volume only as far as its capacity allows.
+            return asked.Pulls ? slot : slot.WithMerging(true) with { CapacityBytes = upper.Slot!.CapacityBytes };
+        }
+        if (upper.Mark?.Operation != mark.Operation)
+        {
+            CheckJoin(upper, lower, asked.Pulls);
+            ImageWork.RefuseOverfull(lower, "cannot be a merge target", slot => Prepared(slot).WithPartOf(upper.Uuid));
+            await MarkAsync(upper, (asked.Pulls ? mark with { Kind = LiveKind.Pull, Text = lower.Name }
+                : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" }).On);
+        }
+        if (Prepared(lower.Slot!) != lower.Slot)
+        {
+            lower = await work.WriteSlotAsync(lower, Prepared);
+        }
+        if (!asked.Pulls && lower.Tags.PartOf is null)
+        {
+            await work.MarkPartAsync(lower, upper.Uuid);
+        }
+    }
+
+    void CheckJoin(VolumeInfo upper, VolumeInfo lower, bool pulls)
+    {
+        ImageWork.Usable(lower, "cannot be merged");
+        if (pulls)
+        {
+            ImageWork.Alone(ImageWork.Usable(upper, "cannot be merged"), "cannot be merged");
+            RefuseOverHalfMerged(lower);
+            return;
+        }
+        ImageMerge.Check(work, upper);
+        if (lower.Slot is { Format: VolumeFormat.Raw } raw && raw.CapacityBytes < upper.Slot!.CapacityBytes)
+        {
+            throw Refusal.Conflict(
+                $"volume {upper.Name} cannot be merged: its virtual size is larger than its raw parent. " +
+                "Use --pull to copy the parent's data into it instead.");
+        }
+    }
+
+    /// <summary>What is half merged is right only below the volume that would go.</summary>
+    void RefuseOverHalfMerged(VolumeInfo leaving)
+    {
+        if (work.Find(leaving.Parent) is { } parent)
+        {
+            ImageWork.Alone(parent, $"still needs {leaving.Name}");
+        }
+    }
+
+    Task<VolumeInfo> MarkAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
+    {
+        ImageWork.RefuseOverfull(volume, "cannot be changed", slot => change(slot).Longest());
+        return work.WriteSlotAsync(volume, change);
+    }
+
+    /// <summary>A request that comes late must not mark a disk that another host has by then.</summary>
+    async Task<VolumeInfo> UsedAsync(Guid uuid, LiveMark mark)
+    {
+        var volume = work.Find($"{uuid}");
+        await work.RefreshAsync(volume);
+        return (await work.UsersAsync(volume)).Contains(mark.Host) ? work.Find($"{uuid}") : throw Refusal.Conflict(
+            $"volume {uuid} is no longer active on host id {mark.Host}.");
+    }
+}

@@ -1,0 +1,174 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.VolumeOps.Live;
+
+/// <summary>The SPM's part in operations that stand as marks on volumes. One step at a time, so that no end overtakes its beginning.</summary>
+sealed class LiveOperations
+{
+    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
+
+    readonly SemaphoreSlim stepping = new(1);
+    readonly ImageWork work;
+    readonly LiveMarking marking;
+    readonly LiveConclusion conclusion;
+    readonly ImageDrift drift;
+    readonly IChoice choice;
+    readonly TimeProvider clock;
+    readonly ILogger log;
+    readonly Dictionary<ulong, string> waitsFor = [];
+
+    /// <summary>Begun since the last attempt to end them; under <see cref="stepping"/>.</summary>
+    readonly HashSet<ulong> fresh = [];
+    volatile TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea ground, IChoice choice,
+        TimeProvider clock, ILogger log)
+    {
+        (this.work, this.choice, this.clock, this.log) = (work, choice, clock, log);
+        marking = new LiveMarking(work, create);
+        conclusion = new LiveConclusion(work, imager, new DecisionStore(ground));
+        drift = new ImageDrift(work, imager);
+    }
+
+    StoppedSnapshots Stopped => new(work, marking, conclusion, drift, choice);
+
+    public async Task<LiveStepReply> StepAsync(LiveStep step)
+    {
+        if (!LiveMark.TryParseTask(step.Task, out var host, out var operation))
+        {
+            throw Refusal.Invalid("'task' is not the id of a guest task.");
+        }
+        await AloneAsync(() =>
+        {
+            if (step is not LiveStep.End end)
+            {
+                fresh.Add(operation);
+                return marking.BeginAsync(step, new LiveMark(LiveKind.Unknown, host, operation));
+            }
+            fresh.Remove(operation);
+            return end.How == LiveEnding.Abandoned ? EndAbandonedAsync(operation) : conclusion.EndAsync(operation, end.How);
+        });
+        return new LiveStepReply(step.Task);
+    }
+
+    public Task<VolumeInfo> TakeSnapshotAsync(VolumeChange.Freeze asked) => WholeAsync(operation => Stopped.TakeAsync(asked, operation));
+
+    public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => WholeAsync(operation => Stopped.RevertAsync(asked, operation));
+
+    /// <summary>For as long as the term lasts: ends operations whose volumes no host uses.</summary>
+    public async Task RecoverAsync(CancellationToken stop)
+    {
+        using var ending = stop.Register(() => begun.TrySetResult());
+        for (List<ulong> idle = []; ;)
+        {
+            begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            if (Open() is [])
+            {
+                await begun.Task;
+            }
+            await Pause.ForAsync(LookInterval, clock, stop);
+            // On the second look: a host activates a volume a moment after it was made.
+            idle = stop.IsCancellationRequested ? [] : await EndIdleAsync(idle);
+        }
+    }
+
+    public Task RecoverOnceAsync() => EndIdleAsync(Open());
+
+    List<ulong> Open() => [.. work.Volumes.Select(volume => volume.Mark).Where(mark => mark is { Kind: not LiveKind.Unknown }).Select(mark => mark!.Operation).Distinct()];
+
+    /// <param name="due">Only these are ended.</param>
+    /// <returns>Those whose volumes no host used.</returns>
+    async Task<List<ulong>> EndIdleAsync(List<ulong> due)
+    {
+        List<ulong> idle = [];
+        foreach (var operation in Open())
+        {
+            try
+            {
+                if (await FindUsedAsync(operation) is not null)
+                {
+                    continue;
+                }
+                idle.Add(operation);
+                if (due.Contains(operation))
+                {
+                    await AloneAsync(() => fresh.Remove(operation) ? Task.CompletedTask : EndAbandonedAsync(operation));
+                }
+            }
+            catch (Exception later)
+            {
+                // Whatever it is: one operation that cannot be ended must not cost the pool its SPM.
+                if (waitsFor.GetValueOrDefault(operation) != later.Message)
+                {
+                    log.Warn($"operation {operation:x16} was interrupted and is waiting: {waitsFor[operation] = later.Message}");
+                }
+            }
+        }
+        return idle;
+    }
+
+    /// <remarks>Looks before it holds: a node that starts does not serve again what another host holds at that moment.</remarks>
+    async Task EndAbandonedAsync(ulong operation)
+    {
+        if (await FindUsedAsync(operation) is { } used)
+        {
+            throw Refusal.Conflict($"volume {used.Name} is still active on a host. 'spm volume info {used.Name}' shows which one.");
+        }
+        await conclusion.EndAsync(operation, LiveEnding.Abandoned);
+        log.Say($"operation {operation:x16} was interrupted and has been resolved according to its commit decision");
+    }
+
+    async Task<VolumeInfo?> FindUsedAsync(ulong operation)
+    {
+        foreach (var volume in conclusion.Involved(operation))
+        {
+            if ((await work.UsersAsync(volume)).Count > 0)
+            {
+                return volume;
+            }
+        }
+        return null;
+    }
+
+    async Task<VolumeInfo> WholeAsync(Func<ulong, Task<Guid>> begin)
+    {
+        var (operation, top) = (BitConverter.ToUInt64(RandomIdentity.Bytes(choice, sizeof(ulong))), Guid.Empty);
+        await AloneAsync(async () =>
+        {
+            try
+            {
+                top = await begin(operation);
+            }
+            finally
+            {
+                await conclusion.EndAsync(operation, LiveEnding.Settled);
+            }
+        });
+        return work.Find($"{top}");
+    }
+
+    async Task AloneAsync(Func<Task> step)
+    {
+        await stepping.WaitAsync();
+        try
+        {
+            await step();
+            // R1: also "there is nothing to do" is said only under a term that still lasts.
+            work.Fenced("marks");
+        }
+        finally
+        {
+            stepping.Release();
+            begun.TrySetResult();
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.VolumeOps.Live;
+
+/// <summary>Snapshots of disks that no guest uses, up to their verdict. <see cref="LiveConclusion"/> does the rest.</summary>
+sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IChoice choice)
+{
+    /// <returns>The new top of the first disk.</returns>
+    public async Task<Guid> TakeAsync(VolumeChange.Freeze asked, ulong operation)
+    {
+        var mark = new LiveMark(LiveKind.Overlay, 0, operation, SnapshotList.Checked(asked.Snapshot, "snapshot"));
+        var disks = (asked.With ?? []).Prepend(asked.Volume).Select(name => work.Find(name ?? "")).ToList();
+        if (disks.GroupBy(disk => disk.Uuid).FirstOrDefault(same => same.Count() > 1) is { } twice)
+        {
+            throw Refusal.Invalid($"volume {twice.Key} is specified twice.");
+        }
+        using var locked = work.Locks.Take(disks.Select(disk => disk.Uuid));
+        disks = [.. disks.Select(disk => work.Find(disk.Name))];
+        ImageWork.Expect(disks[0], asked.ExpectedGeneration);
+        disks.ForEach(disk => SnapshotList.CheckNew(disk, work.Volumes, mark.Text));
+        await using var hold = await work.HoldAsync(disks);
+        foreach (var disk in disks)
+        {
+            // Under the hold: no QEMU can change the image any more.
+            await work.RefuseCoveredAsync(disk);
+            await drift.FollowAsync(work.Find(disk.Name));
+        }
+        var tops = await Task.WhenAll(disks.Select(disk => marking.OverlayAsync(new NewLayer(disk.Uuid, RandomIdentity.Guid(choice), 0), disk, mark)));
+        await conclusion.NameSnapshotAsync(tops[0]);
+        return tops[0].Uuid;
+    }
+
+    /// <returns>The new top.</returns>
+    public async Task<Guid> RevertAsync(VolumeChange.Revert asked, ulong operation)
+    {
+        var chain = work.Chain(work.Find(asked.Volume));
+        var snapshot = SnapshotList.Find(chain, asked.Snapshot).Lower;
+        var newer = chain.TakeWhile(layer => layer.Uuid != snapshot.Uuid).ToList();
+        using var locked = work.Locks.Take(newer.Append(snapshot).Select(layer => layer.Uuid));
+        var disk = SnapshotList.Top(ImageWork.Expect(work.Find(chain[0].Name), asked.ExpectedGeneration), work.Volumes,
+            "cannot be reverted");
+        if ((await work.UsersAsync(disk)).Count > 0)
+        {
+            throw Refusal.Conflict(
+                $"volume {disk.Name} cannot be reverted while it is active. Shut its guest down first, then run 'spm volume deactivate'.");
+        }
+        if (newer.Find(layer => work.ChildrenOf(layer).Count > 1) is { } shared)
+        {
+            throw Refusal.Conflict(
+                $"volume {disk.Name} cannot be reverted: its newer snapshot '{SnapshotLabel.NameOf(shared)}' would be deleted, and " +
+                "another disk was created from that snapshot. Delete that disk first.");
+        }
+        var mark = new LiveMark(LiveKind.Revert, 0, operation, disk.Name);
+        await using var hold = await work.HoldAsync(newer);
+        await drift.FollowAsync(work.Find(snapshot.Name));
+        var top = await marking.OverlayAsync(new NewLayer(snapshot.Uuid, RandomIdentity.Guid(choice), 0), disk, mark);
+        await conclusion.GiveUpAsync(disk, mark);
+        return top.Uuid;
+    }
+}

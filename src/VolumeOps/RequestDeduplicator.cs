@@ -1,0 +1,107 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Journal;
+
+namespace OvirtSpm.VolumeOps;
+
+/// <summary>S5, R24: a request that is asked again is not done again. Its caller learns what became of it, from this SPM or the next.</summary>
+/// <remarks>
+/// What took effect is in the journal. What is under way here is joined. What was refused here stays refused for as long as this term
+/// remembers, so that a message that arrives twice cannot take effect after its caller was told that it did not. An id that was never
+/// answered is new. A request without an id is done each time; its sizes are absolute and its uuids are the caller's.
+/// </remarks>
+sealed class RequestDeduplicator(OperationJournal journal)
+{
+    const int RememberedRefusals = 1024;
+
+    readonly Lock gate = new();
+    readonly Dictionary<RequestId, Task> underWay = [];
+    readonly Dictionary<RequestId, Refusal> refused = [];
+    readonly Queue<RequestId> refusedOrder = [];
+
+    /// <param name="text">As the caller gave it; null for none.</param>
+    /// <param name="again">The answer as it is now, for a request that was done before.</param>
+    /// <exception cref="Refusal">What became of it, or why that cannot be told.</exception>
+    public async Task<T> AskAsync<T>(string? text, OperationKind kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again)
+    {
+        if (text is null)
+        {
+            return await act(null);
+        }
+        if (!RequestId.TryParse(text, out var id))
+        {
+            throw Refusal.Invalid(
+                "the request id is malformed: expected HOST.LIFE.NUMBER, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. " +
+                "Omit it, or fix the client.");
+        }
+        Task<T> mine;
+        lock (gate)
+        {
+            if (underWay.TryGetValue(id, out var other))
+            {
+                mine = other as Task<T> ?? throw OtherKind(id);
+            }
+            else if (refused.TryGetValue(id, out var before))
+            {
+                throw new Refusal(before.Code, before.Message);
+            }
+            else
+            {
+                underWay[id] = mine = OnceAsync(id, kind, act, again);
+            }
+        }
+        return await mine;
+    }
+
+    async Task<T> OnceAsync<T>(RequestId id, OperationKind kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again)
+    {
+        await Task.Yield(); // whoever asks next must find this task
+        try
+        {
+            return journal.Find(id) switch
+            {
+                { Answer: { } answer } when !IsKind(answer.Kind, kind) => throw OtherKind(id),
+                { Answer: { Outcome: OperationOutcome.Done } done } => await again(done.Volume),
+                { Answer: not null } => throw Refusal.Conflict(
+                    $"request {id} had no effect: its SPM stopped while it was running, and it was fully rolled back. " +
+                    "Try again with a new id."),
+                { IsOpen: true } => throw Refusal.Unavailable(
+                    $"request {id} was running when its SPM stopped, and the current SPM is completing it or rolling it back. " +
+                    "Try again in a few seconds; 'spm journal show' shows what it is waiting for."),
+                { IsForgotten: true } => throw Refusal.Conflict(
+                    $"request {id} is too old: its outcome is no longer stored. Check the volume, then use a new id."),
+                _ => await act(id),
+            };
+        }
+        catch (Refusal verdict) when (verdict.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
+        {
+            Remember(id, verdict);
+            throw;
+        }
+        finally
+        {
+            lock (gate)
+            {
+                underWay.Remove(id);
+            }
+        }
+    }
+
+    void Remember(RequestId id, Refusal verdict)
+    {
+        lock (gate)
+        {
+            refused[id] = verdict;
+            refusedOrder.Enqueue(id);
+            while (refusedOrder.Count > RememberedRefusals)
+            {
+                refused.Remove(refusedOrder.Dequeue());
+            }
+        }
+    }
+
+    static bool IsKind(OperationKind done, OperationKind asked) =>
+        done == asked || (done, asked) is (OperationKind.ExtendRaw, OperationKind.Extend) or (OperationKind.RemoveWiped, OperationKind.Remove);
+
+    static Refusal OtherKind(RequestId id) => Refusal.Invalid($"request id {id} was already used for another request. Use a new id.");
+}

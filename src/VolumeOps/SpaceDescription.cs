@@ -1,0 +1,44 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+
+namespace OvirtSpm.VolumeOps;
+
+/// <summary>The rules for a pool's space: told, checked and changed.</summary>
+static class SpaceDescription
+{
+    public static SpaceTags Changed(SpaceTags now, SpaceRequest request) => now with
+    {
+        OvercommitPercent = request.OvercommitPercent switch { null => now.OvercommitPercent, 0 => null, var percent => percent },
+        ReservePercent = request.ReservePercent ?? now.ReservePercent,
+        ReserveMib = request.ReserveMib ?? now.ReserveMib,
+        WarnPercent = request.WarnPercent ?? now.WarnPercent,
+        RefusesShortPrefixes = request.RefusesShortPrefixes ?? now.RefusesShortPrefixes,
+    };
+
+    public static SpaceReply Describe(PoolSpace space, SpaceWatch? watch = null) => new(
+        space.SizeBytes, space.FreeBytes, space.PromisedBytes, space.Rules.OvercommitPercent, space.PromiseLimitBytes, space.ReserveBytes, space.Rules.WarnPercent,
+        watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
+        watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
+        space.Rules.RefusesShortPrefixes ? true : null);
+
+    /// <exception cref="Refusal">A figure makes no sense.</exception>
+    public static void Check(SpaceRequest request)
+    {
+        void Between(long? value, long least, long most, string what)
+        {
+            if (value < least || value > most)
+            {
+                throw Refusal.Invalid($"{what} of {value} is out of range; use {least} to {most}.");
+            }
+        }
+        if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null, RefusesShortPrefixes: null })
+        {
+            throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn or --short-prefixes.");
+        }
+        Between(request.OvercommitPercent, 0, SpaceTags.MostOvercommitPercent, "an over-commit percentage");
+        Between(request.ReservePercent, 0, SpaceTags.MostReservePercent, "a reserve percentage");
+        Between(request.ReserveMib, 0, SpaceTags.MostReserveMib, "a reserve in MiB");
+        Between(request.WarnPercent, 1, 100, "a warning percentage");
+    }
+}

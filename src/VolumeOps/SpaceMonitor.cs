@@ -1,0 +1,72 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Sizes;
+
+namespace OvirtSpm.VolumeOps;
+
+/// <summary>Follows the pool's space on the SPM: told of it after each change, says each crossing once.</summary>
+sealed class SpaceMonitor(TimeProvider clock, ILogger log)
+{
+    readonly Lock guard = new();
+    SpaceWatch watch = SpaceWatch.Start;
+
+    /// <summary>Told of each crossing, as the log is.</summary>
+    public Action<string>? OnLevel { get; init; }
+
+    public SpaceWatch Watch
+    {
+        get
+        {
+            lock (guard)
+            {
+                return watch;
+            }
+        }
+    }
+
+    public void Saw(PoolSpace space)
+    {
+        (SpaceLevel Before, SpaceWatch Now) step;
+        lock (guard)
+        {
+            step = (watch.Level, watch = watch.Step(space, TimeSpan.FromMilliseconds(clock.GetTimestamp() * 1000.0 / clock.TimestampFrequency)));
+        }
+        if (step.Now.Level > step.Before)
+        {
+            Tell(step.Now.Level == SpaceLevel.Full ? LogLevel.Error : LogLevel.Warning, Say(space, step.Now));
+        }
+        else if (step.Now.Level < step.Before)
+        {
+            Tell(LogLevel.Information,
+                $"free space has recovered: {SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free");
+        }
+    }
+
+    void Tell(LogLevel level, string what)
+    {
+        log.Tell(level, $"space: {what}");
+        OnLevel?.Invoke(what);
+    }
+
+    /// <summary>For people; null while there is nothing to warn of.</summary>
+    public static string? Warning(PoolSpace space, SpaceWatch watch) => watch.Level == SpaceLevel.Ample ? null : Say(space, watch);
+
+    static string Elsewhere(PoolSpace space) => space.UnseenBytes == 0 ? ""
+        : $" ({SizeText.Format(space.UnseenBytes)} more on devices that this host cannot see)";
+
+    static string Say(PoolSpace space, SpaceWatch watch)
+    {
+        var free = $"{SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free{Elsewhere(space)}";
+        return watch.Level switch
+        {
+            SpaceLevel.Full => $"the pool is full{Elsewhere(space)}: guests that need space will pause. Delete volumes or enlarge the pool",
+            SpaceLevel.Reserve => $"{free}, reserved for running guests: new volumes are refused. Delete volumes or enlarge the pool",
+            SpaceLevel.Soon when watch.TimeToFull(space) is { } left =>
+                $"{free}, enough for about {left.TotalMinutes:0} minutes at {SizeText.Format((long)watch.BytesPerSecond)} per second. " +
+                "Delete volumes or enlarge the pool",
+            _ =>
+                $"{free}: more than {space.Rules.WarnPercent} % of the pool is allocated, or soon will be. " +
+                "Delete volumes or enlarge the pool",
+        };
+    }
+}

@@ -1,0 +1,27 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Journal;
+
+namespace OvirtSpm.VolumeOps;
+
+/// <summary>R24: what the journal knows of work that a former SPM was asked for, as a task.</summary>
+static class TaskRecall
+{
+    /// <param name="describe">The volume as it is now; null when it is gone.</param>
+    /// <returns>Null when the journal does not know it.</returns>
+    public static TaskReply? Find(OperationJournal journal, RequestId id, Func<Guid, VolumeReply?> describe) => journal.Find(id) switch
+    {
+        { Answer: { } answer } => Of(id, answer, describe(answer.Volume)),
+        { IsOpen: true } => new($"{id}", "", "", "running", 0, CanCancel: false),
+        _ => null,
+    };
+
+    static TaskReply Of(RequestId id, JournalRecord.Answered answer, VolumeReply? there)
+    {
+        var reply = new TaskReply($"{id}", answer.Kind.ToString().ToLowerInvariant(), $"{answer.Volume}", "done", 1, CanCancel: false);
+        return answer.Outcome == OperationOutcome.Done ? reply with { Result = there }
+            : reply with { State = "failed", Progress = 0, Error =
+                "its SPM stopped while it was running, and it was fully rolled back. " +
+                "Try again with a new id.", Code = nameof(RefusalCode.Conflict) };
+    }
+}

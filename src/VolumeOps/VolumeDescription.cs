@@ -1,0 +1,35 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+
+namespace OvirtSpm.VolumeOps;
+
+/// <summary>A volume as people and programs are told of it.</summary>
+static class VolumeDescription
+{
+    /// <param name="maximumBytes">The most that it may come to take.</param>
+    /// <param name="activeOn">Hosts that have it active, for people.</param>
+    public static VolumeReply Describe(VolumeInfo volume, bool hasChildren, long maximumBytes, IReadOnlyList<string> activeOn) => new(
+        volume.Name,
+        (volume.Slot?.Image ?? volume.Tags.Image ?? Guid.Empty).ToString(),
+        volume.Parent == Guid.Empty ? null : volume.Parent.ToString(),
+        volume.Slot?.Role == VolumeRole.Shared ? "template" : hasChildren ? "internal" : "leaf",
+        volume.Alias,
+        volume.Slot is { } slot ? (slot.Format == VolumeFormat.Cow ? "cow" : "raw") : "unknown",
+        volume.Slot?.Allocation.ToString().ToLowerInvariant() ?? "unknown",
+        volume.Slot?.CapacityBytes ?? 0,
+        volume.AllocatedBytes,
+        maximumBytes,
+        volume.Tags.Slot is 0 ? null : volume.Tags.Slot,
+        State(volume),
+        activeOn,
+        [.. volume.Problems.Select(problem => problem.Text)],
+        volume.Slot?.Description, volume.Slot?.Legality.ToString().ToLowerInvariant(), volume.Slot?.Generation);
+
+    static string State(VolumeInfo volume) =>
+        volume.Tags.Initializing ? "initializing"
+        : volume.Tags.Removal != RemovalMark.None ? "removing"
+        : volume.Tags.MovedFrom is not null ? "arriving"
+        : volume.Mark is not null ? "changing"
+        : volume.IsUsable ? "ready"
+        : "damaged";
+}

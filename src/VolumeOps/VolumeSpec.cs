@@ -1,0 +1,129 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Leases;
+
+namespace OvirtSpm.VolumeOps;
+
+/// <summary>A checked request for a volume.</summary>
+sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long CapacityBytes, string? Alias, bool NoZero)
+{
+    /// <summary>The volume below; <see cref="Guid.Empty"/> for none.</summary>
+    public Guid Parent { get; init; }
+
+    /// <summary>Order of the snapshots of an image.</summary>
+    public uint Sequence { get; init; }
+
+    /// <summary>Adds to what its slot will say.</summary>
+    public Func<VolumeSlot, VolumeSlot>? Amend { get; init; }
+
+    public string Name => Uuid.ToString();
+
+    /// <summary>The most its LV may become.</summary>
+    public long MaximumBytes(long extentBytes) =>
+        Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(CapacityBytes, extentBytes) : CowSizes.RawBytes(CapacityBytes, extentBytes);
+
+    /// <exception cref="Refusal">What the request lacks; nothing of the domain was looked at.</exception>
+    public static VolumeSpec From(CreateVolumeRequest request, Guid domain, long extentBytes, IChoice choice)
+    {
+        if (!Guid.TryParse(request.Volume, out var uuid) || uuid == Guid.Empty)
+        {
+            throw Refusal.Invalid(
+                $"'{Shown(request.Volume)}' is not a uuid. The client chooses the uuid, so that a repeated request creates only one " +
+                "volume.");
+        }
+        if (request.Now)
+        {
+            throw Refusal.Unsupported(
+                "--now applies to volumes created from remote templates in a domain of thin volumes. " +
+                "Templates in this domain are already present: omit --now.");
+        }
+        if (request.Image is not null && !Guid.TryParse(request.Image, out _))
+        {
+            throw Refusal.Invalid($"'{Shown(request.Image)}' is not the uuid of an image.");
+        }
+        if (request.VirtualSizeBytes <= 0 || request.VirtualSizeBytes > DomainLimits.LargestDiskBytes)
+        {
+            throw Refusal.Invalid(
+                $"a virtual size of {request.VirtualSizeBytes} bytes is out of range; " +
+                $"use 1 byte to {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
+        }
+        var format = request.Format switch
+        {
+            "cow" => VolumeFormat.Cow,
+            "raw" => VolumeFormat.Raw,
+            _ => throw Refusal.Invalid($"format '{Shown(request.Format)}' is unknown; use 'cow' (thin qcow2) or 'raw' (preallocated)."),
+        };
+        var wanted = new VolumeSpec(
+            uuid,
+            request.Image is null ? RandomIdentity.Guid(choice) : Guid.Parse(request.Image),
+            format,
+            format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes) : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
+            request.Alias,
+            request.NoZero);
+        if (wanted.Alias is { } alias)
+        {
+            // Told before an extent is given away for it.
+            RefuseBadAlias(alias, wanted.Slot(domain, DateTimeOffset.MaxValue));
+        }
+        return wanted;
+    }
+
+    /// <summary>Asked again, for one that is there.</summary>
+    /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
+    /// <exception cref="Refusal">It is another one.</exception>
+    public VolumeInfo Accept(VolumeInfo there, bool isCopy) =>
+        !isCopy ? throw Refusal.Conflict(
+            $"volume {Uuid} already exists; its content was not compared with the new content. Delete it first, or choose another uuid.")
+        : there.Slot is { } slot && slot.Format == Format && slot.CapacityBytes == CapacityBytes && slot.Parent == Parent ? there
+        : throw Refusal.Conflict($"volume {Uuid} already exists with a different size, format or parent. Choose another uuid.");
+
+    /// <summary>What its slot will say.</summary>
+    public VolumeSlot Slot(Guid domain, DateTimeOffset now) => Amend is null ? PlainSlot(domain, now) : Amend(PlainSlot(domain, now));
+
+    VolumeSlot PlainSlot(Guid domain, DateTimeOffset now) => new()
+    {
+        CapacityBytes = CapacityBytes,
+        CreatedUnixSeconds = now.ToUnixTimeSeconds(),
+        Description = Alias is null ? "" : DiskAlias.Describe(Alias),
+        Domain = domain,
+        Image = Image,
+        Parent = Parent,
+        Sequence = Sequence,
+        Format = Format,
+        Allocation = Format == VolumeFormat.Cow ? VolumeAllocation.Sparse : VolumeAllocation.Preallocated,
+    };
+
+    /// <param name="slot">Where it would be written.</param>
+    /// <exception cref="Refusal">It cannot be stored, or would not read back.</exception>
+    public static void RefuseBadAlias(string alias, VolumeSlot slot)
+    {
+        if (string.IsNullOrWhiteSpace(alias) || alias != alias.Trim() || alias.Any(char.IsControl))
+        {
+            throw Refusal.Invalid(
+                $"alias '{Shown(alias)}' is not valid: an alias must be one non-empty line with no leading or trailing space. " +
+                "Choose another alias, or omit it.");
+        }
+        if (alias is "." or "..")
+        {
+            // A URL cannot have it as a segment of its path.
+            throw Refusal.Invalid($"alias '{alias}' is not valid: it cannot be used in requests. Choose another one.");
+        }
+        if ((slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
+        {
+            throw Refusal.Invalid(
+                $"alias '{Shown(alias)}' of {alias.Length} characters does not fit in the volume's slot " +
+                $"({Explanation.Of(error, "")}). Choose a shorter one.");
+        }
+        if (DiskAlias.Of(DiskAlias.Describe(alias)) != alias)
+        {
+            throw Refusal.Invalid($"alias '{Shown(alias)}' is not valid text. Choose another one.");
+        }
+    }
+
+    static string Shown(string? text) =>
+        new([.. (text ?? "").Take(60).Select(c => char.IsControl(c) ? '?' : c), .. text?.Length > 60 ? "…" : ""]);
+}

@@ -1,8 +1,0 @@
-using System.Net.Sockets;
-
-namespace OvirtSpm.Activation.Tests.Nbd;
-
-public sealed class SocketProtocolTests : NbdProtocolTests
-{
-    protected override Stream StreamOf(Socket socket) => new NetworkStream(socket);
-}

@@ -1,0 +1,54 @@
+using OvirtSpm.Api.Client;
+using OvirtSpm.Contracts;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Tests.Doubles;
+
+namespace OvirtSpm.Block.Tests.Activation;
+
+/// Nobody loses a disk by a word that was meant for another one.
+public sealed class DeactivationTests
+{
+    [Fact]
+    public async Task What_a_guest_has_open_is_deactivated_only_by_force()
+    {
+        var (host, volume) = await ActiveAsync();
+        host.Programs.Add("process 4711 (qemu)");
+        var node = Service(host);
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => node.DeactivateAsync("disk"));
+        Assert.Equal(RefusalCode.Conflict, refusal.Code);
+        Assert.Contains($"volume {volume} ('disk') is in use on this host by process 4711 (qemu)", refusal.Message, StringComparison.Ordinal);
+        Assert.False((await host.Maps.ReadOwnAsync()).IsIdle);
+
+        Assert.Empty((await node.DeactivateAsync("disk", force: true)).ActiveOn);
+        Assert.True((await host.Maps.ReadOwnAsync()).IsIdle);
+    }
+
+    [Fact]
+    public async Task What_no_program_has_open_is_deactivated_however_often_it_is_asked()
+    {
+        var (host, _) = await ActiveAsync();
+        Assert.Empty((await Service(host).DeactivateAsync("disk")).ActiveOn);
+        Assert.Empty((await Service(host).DeactivateAsync("disk")).ActiveOn);
+    }
+
+    [Fact]
+    public async Task A_node_that_does_not_serve_a_volume_says_where_it_is_active()
+    {
+        var (host, _) = await ActiveAsync();
+        var other = await TestHost.JoinAsync(host.Lun.OpenAgain(), 3);
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => Service(other).DeactivateAsync("disk", force: true));
+        Assert.Contains("not active on this host, 'host3', but on 'host2' (host id 2) at http://127.0.0.1:1", refusal.Message, StringComparison.Ordinal);
+        Assert.Single(host.Activator.Active);
+    }
+
+    static NodeService Service(TestHost host) => new(host.Node(), host.Growth.Refusals, () => "", new RequestIds(2, Guid.NewGuid()));
+
+    static async Task<(TestHost Host, Guid Volume)> ActiveAsync()
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        var volume = await term.CreateAsync();
+        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        await host.Activator.ActivateAsync($"{volume}", readOnly: false);
+        return (host, volume);
+    }
+}

@@ -1,0 +1,94 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Storage.Files.Kernel;
+using OvirtSpm.Tests.Doubles;
+
+namespace OvirtSpm.Files.Tests;
+
+/// `--adopt`: a file that is there already becomes a volume, and not one byte of it is copied.
+[Trait("suite", "formats")]
+public sealed class AdoptionTests : IAsyncLifetime
+{
+    const long MiB = 1 << 20;
+    TestShare share = null!;
+    Spm spm = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        share = await TestShare.CreateAsync();
+        Directory.CreateDirectory(share.Beside("free"));
+        await File.WriteAllTextAsync(share.Beside("allowed"), $"# for people\n{share.Beside("free")}/\n");
+        spm = await share.LeadAsync(around: _ => new LinuxShare(share.Path, share.Beside("allowed")));
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        share.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    [Theory]
+    [InlineData("qcow2", "cow")]
+    [InlineData("raw", "raw")]
+    public async Task A_file_becomes_a_volume_as_it_is(string format, string asked)
+    {
+        var file = Image("disk", format);
+        var inode = Tool.Run("stat", "-c", "%i", file);
+        var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, asked, "taken", Adopt: file);
+
+        var made = await spm.AskAsync(request);
+
+        Assert.Equal((32 * MiB, "taken"), (made.VirtualSizeBytes, made.Alias));
+        Assert.Equal(inode, Tool.Run("stat", "-c", "%i", share.FileOf(made.Volume)));
+        Assert.False(File.Exists(file));
+        Qemu.Reads(share.FileOf(made.Volume), 5, "1M", "1M", format);
+        Assert.Equal(made.Volume, (await spm.AskAsync(request)).Volume);
+        Assert.Empty(Assert.Single(await share.ListAsync()).Problems);
+        await spm.CreateAsync(parent: "taken");
+    }
+
+    [Fact]
+    public async Task What_may_not_be_taken_stays_as_it_is()
+    {
+        var (good, empty, outside) = (Image("good", "qcow2"), share.Beside("free/empty"), share.Beside("outside"));
+        await File.WriteAllTextAsync(empty, "");
+        File.Copy(good, outside);
+        File.CreateSymbolicLink(share.Beside("free/link"), good);
+        Directory.CreateSymbolicLink(share.Beside("free/folder"), share.Beside(""));
+        Qemu.Run("qemu-img", "create", "-q", "-f", "qcow2", "-b", good, "-F", "qcow2", share.Beside("free/overlay"));
+        var before = Tool.Run("find", share.Beside("free"), share.Path, "-printf", "%p %i %n %m %s %T@\n", "-name", "use", "-prune");
+
+        foreach (var (path, format, size, why) in ((string, string, long, string)[])[
+            ("free/good", "cow", 0, "absolute path"), (share.Beside("free/../outside"), "cow", 0, "absolute path"),
+            (outside, "cow", 0, "not under any directory"),
+            (share.Beside("free/link"), "cow", 0, "link"), (share.Beside("free/folder/outside"), "cow", 0, "link"),
+            (share.Beside("free"), "cow", 0, "not under any directory"),
+            (empty, "raw", 0, "empty"), (share.Beside("free/none"), "raw", 0, "does not exist"), (good, "raw", 0, "another image format"),
+            (good, "cow", 64 * MiB, "was requested"),
+            (share.Beside("free/overlay"), "cow", 0, "backing file"),
+        ])
+        {
+            var refusal = await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, size, format, null, Adopt: path)));
+            Assert.Contains(why, refusal.Message);
+        }
+        using (var guest = Tool.Start("qemu-io", "-f", "qcow2", good))
+        {
+            guest.StandardInput.WriteLine("length");
+            guest.StandardInput.Flush();
+            Assert.NotNull(guest.StandardOutput.ReadLine());
+            Assert.Contains("has it open", (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", null, Adopt: good)))).Message);
+            guest.StandardInput.Close();
+            await guest.WaitForExitAsync();
+        }
+        Assert.Empty(await share.ListAsync());
+        Assert.Empty(Directory.EnumerateFileSystemEntries(share.At("dom_md/spm.d/1")));
+        Assert.Equal(before.Split('\n').Where(line => line.Contains("/free/", StringComparison.Ordinal)), Tool.Run("find", share.Beside("free"), "-printf", "%p %i %n %m %s %T@\n").Split('\n').Where(line => line.Contains("/free/", StringComparison.Ordinal)));
+    }
+
+    string Image(string name, string format)
+    {
+        var file = share.Beside($"free/{name}");
+        Qemu.Run("qemu-img", "create", "-q", "-f", format, file, "32M");
+        Qemu.Write(file, 5, "1M", "1M", format);
+        return file;
+    }
+}

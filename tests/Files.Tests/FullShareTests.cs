@@ -1,0 +1,104 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Linux;
+using OvirtSpm.Storage.Files;
+using OvirtSpm.Storage.Files.Kernel;
+using OvirtSpm.Tests.Doubles;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Files.Tests;
+
+/// A file system of its own that is full, or may only be read.
+[Trait("suite", "local")]
+public sealed class FullShareTests : IDisposable
+{
+    const long MiB = 1 << 20;
+    readonly string mounted = Directory.CreateTempSubdirectory("spm-mount-").FullName;
+
+    public FullShareTests()
+    {
+        var (code, _, errors) = Tool.Try("mount", "-t", "tmpfs", "-o", "size=64M", "spm-test", mounted);
+        Assert.SkipUnless(code == 0, $"mount: a small file system cannot be mounted here ({errors.Trim()}); run the tests as root");
+    }
+
+    [Fact]
+    public async Task A_full_file_system_refuses_what_is_new_and_keeps_what_is_there()
+    {
+        using var share = await TestShare.CreateAsync(mounted);
+        var spm = await share.LeadAsync();
+        var disk = await spm.CreateAsync(alias: "disk");
+        Qemu.Write(share.FileOf(disk.Volume), 1, "0", "1M");
+        var (outside, space) = (Path.Combine(Path.GetTempPath(), $"spm-outside-{Guid.NewGuid():N}"), await spm.Domain.Share.SpaceAsync());
+        try
+        {
+            Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 128 * MiB, "raw", null, Preallocate: true)))).Code);
+
+            File.WriteAllBytes(Path.Combine(mounted, "fill"), new byte[(await spm.Domain.Share.SpaceAsync()).FreeBytes]);
+            Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.CreateAsync(parent: "disk"))).Code);
+            Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new VolumeChange.Describe("other") { Volume = "disk" }))).Code);
+            Assert.Null(spm.Term.Fence.ClosedBecause);
+
+            File.Delete(Path.Combine(mounted, "fill"));
+
+            // How much comes is known only when it has come.
+            using (var file = File.Create(outside))
+            {
+                file.SetLength(space.FreeBytes + (8 * MiB));
+                file.Write([.. Enumerable.Repeat((byte)7, (int)(space.FreeBytes + (4 * MiB)))]);
+            }
+            using (var source = await ImageSource.OpenAsync(outside, DiskFormat.Raw, ImageFile.Open(outside)))
+            {
+                await Assert.ThrowsAsync<Refusal>(() => spm.Pool.ImportVolumeAsync(
+                    new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", null), source, new Progress<double>(), CancellationToken.None));
+            }
+            await spm.Term.WhenTidyAsync();
+            Assert.Empty(Directory.EnumerateFileSystemEntries(share.At("dom_md/spm.d/1")));
+
+            // What gives space back works.
+            Assert.Equal("disk", Assert.Single(await share.ListAsync()).Alias);
+            Qemu.IsClean(share.FileOf(disk.Volume));
+            Qemu.Reads(share.FileOf(disk.Volume), 1, "0", "1M");
+            await spm.AskAsync(new DeleteVolumeRequest("disk"));
+        }
+        finally
+        {
+            File.Delete(outside);
+            await spm.StopAsync();
+        }
+    }
+
+    [Fact]
+    public async Task One_that_may_only_be_read_is_read()
+    {
+        using var share = await TestShare.CreateAsync(mounted);
+        var spm = await share.LeadAsync();
+        await spm.CreateAsync(alias: "disk");
+        await spm.StopAsync();
+        spm.Domain.Dispose();
+        var view = Directory.CreateTempSubdirectory("spm-view-").FullName;
+        Tool.Run("mount", "--bind", mounted, view);
+        try
+        {
+            Tool.Run("mount", "-o", "remount,bind,ro", view);
+            var path = view + share.Path[mounted.Length..];
+            await using (var reader = new ShareReader(new LinuxShare(path)))
+            {
+                Assert.Equal("disk", Assert.Single(await reader.AskAsync(new ListVolumesRequest())).Alias);
+                Assert.True((await reader.AskAsync(new CheckDomainRequest())).Ok);
+            }
+            using var closed = new LinuxShare(path);
+            Assert.Contains("ead-only", (await Assert.ThrowsAsync<Refusal>(() => FileDomain.OpenAsync(closed))).Message);
+        }
+        finally
+        {
+            Tool.Run("umount", "-l", view);
+            Directory.Delete(view);
+        }
+    }
+
+    public void Dispose()
+    {
+        Tool.Try("umount", "-l", mounted);
+        Directory.Delete(mounted);
+    }
+}
