@@ -19,14 +19,14 @@ static class AccessVerbs
     static Command List()
     {
         var command = new Command("list", "List the access tokens and when they expire.") { lun, url, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
             var access = await pool.AskAsync(new ListGrantsRequest());
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(access);
-                return 0;
+                return;
             }
             Output.WriteTable(["NAME", "ROLE", "CREATED", "EXPIRES", "BY", "TOKEN"],
                 access.Grants.Where(grant => grant.Role != "mover" || !(grant.Ends <= DateTimeOffset.UtcNow)).Select(grant => new[]
@@ -35,8 +35,7 @@ static class AccessVerbs
                 grant.Ends is not { } ends ? "never" : ends <= DateTimeOffset.UtcNow ? $"{Day(ends)}, expired" : Day(ends),
                 grant.By ?? "", $"{AccessToken.Kind}.{access.Pin}.{grant.Number}.…",
             }));
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -50,7 +49,7 @@ static class AccessVerbs
         };
         var command = new Command("add", "Create an access token. The token is shown only once.")
             { name, role, lasts, lun, url, wait, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var secret = AccessToken.NewSecret();
             var given = parsed.GetValue(lasts);
@@ -63,15 +62,14 @@ static class AccessVerbs
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(new AccessAddReply(grant.Name, grant.Role, grant.Ends, token));
-                return 0;
+                return;
             }
             Console.Out.WriteLine(token);
             await Console.Error.WriteLineAsync(PlainText.Indented(
                 $"spm: '{grant.Name}' has the role {grant.Role}{(grant.Ends is { } end ? $" until {Day(end)}" : "")}. This token is not "
                 + "shown again.\nOn the other machine: SPM_TOKEN=TOKEN SPM_URL=HOST spm …; other clients send 'Authorization: Bearer "
                 + "TOKEN' over https and trust the certificate that 'spm access ca' prints."));
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -79,18 +77,17 @@ static class AccessVerbs
     {
         var command = new Command("remove", "Revoke an access token. Takes effect on every host within seconds.")
             { name, lun, url, wait, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, wait);
             var gone = await pool.AskAsync(new RemoveGrantRequest(parsed.GetValue(name)!));
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(gone);
-                return 0;
+                return;
             }
             Console.Out.WriteLine($"revoked the access of '{PlainText.Line(gone.Name)}'");
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -103,18 +100,17 @@ static class AccessVerbs
         };
         var command = new Command("ca", "Print the pool's CA certificate, with which browsers, curl and Prometheus can verify every host.")
             { renew, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));
             var authority = parsed.GetValue(renew) ? await node.RenewAuthorityAsync() : await node.AskAsync(new AuthorityRequest());
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(authority);
-                return 0;
+                return;
             }
             await Console.Out.WriteAsync(authority.Certificate);
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -41,7 +41,7 @@ static class ActivationVerbs
         {
             reference, readOnly, exclusive, print, device, domain, on, url, json,
         };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             if (parsed.GetValue(domain) is { } place)
             {
@@ -56,7 +56,7 @@ static class ActivationVerbs
             }
             var active = await node.ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), parsed.GetValue(exclusive));
             return Tell(parsed, active, parsed.GetValue(print));
-        }));
+        });
         return command;
     }
 
@@ -64,11 +64,11 @@ static class ActivationVerbs
     {
         var command = new Command("check", "Check whether a guest on the node's host could open a volume and its backing chain. "
             + "Writes nothing.") { reference, on, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await NodeAt(parsed);
             return Output.Report(await node.AskAsync(new CheckVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json));
-        }));
+        });
         return command;
     }
 
@@ -78,7 +78,7 @@ static class ActivationVerbs
         var print = Print();
         var command = new Command("handover", "Deactivate a volume on one host and activate it on another, "
             + "after checking that the destination can open it.") { reference, on, to, print, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var volume = parsed.GetValue(reference)!;
             await using var source = await NodeAt(parsed);
@@ -90,7 +90,7 @@ static class ActivationVerbs
             }
             await source.DeactivateAsync(volume, force: false);
             return Tell(parsed, await target.ActivateAsync(volume, readOnly: false, exclusive: false), parsed.GetValue(print));
-        }));
+        });
         return command;
     }
 
@@ -136,7 +136,7 @@ static class ActivationVerbs
         };
         var command = new Command("deactivate", "Deactivate a volume that 'spm volume activate' activated.")
             { reference, force, domain, on, url, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             if (parsed.GetValue(force))
             {
@@ -148,13 +148,12 @@ static class ActivationVerbs
                 VolumeOutput.PrintOne(
                     await StorageKinds.Local(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop),
                     parsed.GetValue(json));
-                return 0;
+                return;
             }
             await using var node = await NodeAt(parsed);
             await LoopDisk.DetachAsync(node, parsed.GetValue(reference)!);
             VolumeOutput.PrintOne(await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
-            return 0;
-        }));
+        });
         return command;
     }
 

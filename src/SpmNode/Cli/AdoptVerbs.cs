@@ -39,15 +39,14 @@ static class AdoptVerbs
         {
             lun, poolSize, ioTimeout, watchdog, yes, wait, sectorSize, json,
         };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var adoption = new Adoption(
                 new AdoptionOptions(parsed.GetValue(ioTimeout), parsed.GetValue(watchdog), parsed.GetValue(wait)),
                 parsed.GetResult(watchdog) is { Implicit: false }, parsed.GetValue(poolSize) is { } size ? Sizes.Parse(size) : null,
                 parsed.GetValue(yes), parsed.GetValue(json));
             await StorageKinds.Find(parsed.GetValue(lun)!, parsed.GetValue(sectorSize)).AdoptAsync(adoption, stop);
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -59,12 +58,11 @@ static class AdoptVerbs
         {
             lun, yes, wait, sectorSize,
         };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var place = StorageKinds.Find(parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
             Console.Out.WriteLine(await place.ReleaseAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop));
-            return 0;
-        }));
+        });
         return command;
     }
 }

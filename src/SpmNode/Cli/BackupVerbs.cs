@@ -41,7 +41,7 @@ static class BackupVerbs
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of the disks of a running guest.")
             { disks, guest, to, serve, checkpoint, since, quiesce, socket, on, url, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.NameOfNow(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
             {
@@ -52,8 +52,7 @@ static class BackupVerbs
                 throw Refusal.Invalid("specify disks or --guest, and either --to or --serve.");
             }
             await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -91,7 +90,7 @@ static class BackupVerbs
         var (become, lun, sectorSize, wait) = (VolumeVerbs.FormatOption("--as"), CommonOptions.Lun(), CommonOptions.SectorSize(), CommonOptions.Wait());
         var command = new Command("restore", "Create a volume from a backup on this host.")
             { backups, disk, alias, become, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), ImageFile.Open, stop);
             using var content = new LayeredDisk();
@@ -107,8 +106,7 @@ static class BackupVerbs
             var volume = await TerminalProgress.RunAsync("restoring", parsed.GetValue(json), progress => pool.ImportAsync(request, source, progress, stop));
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
-            return 0;
-        }));
+        });
         return command;
     }
 }

@@ -17,7 +17,7 @@ static class DoctorVerb
         var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("doctor", "Check this host's settings, LUN, paths, watchdog, lvm2 and clock, and the other hosts, and "
             + "suggest fixes. Writes nothing.") { config, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var findings = new List<Finding>();
             await using var node = CommonOptions.NodeAt(parsed, url, Patience);
@@ -37,7 +37,7 @@ static class DoctorVerb
             // The node warns of some of it, too.
             findings.AddRange((await PoolCheck.RunAsync(node)).Where(one => !findings.Exists(known => known.Text == one.Text)).ToList());
             return Output.Report(new CheckReport(findings.TrueForAll(one => one.Ok), findings), parsed.GetValue(json));
-        }));
+        });
         return command;
     }
 

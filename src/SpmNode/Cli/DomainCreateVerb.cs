@@ -63,7 +63,7 @@ static class DomainCreateVerb
         {
             domain, kind, oneHost, others, ioTimeout, watchdog, extent, description, wipe, wait, uuid, sectorSize, homes, json,
         };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var address = new DomainAddress(parsed.GetValue(domain)!, parsed.GetValue(sectorSize), parsed.GetValue(others));
             var wanted = new NewDomain(
@@ -72,8 +72,7 @@ static class DomainCreateVerb
                 parsed.GetValue(homes),
                 command.Options.Where(option => parsed.GetResult(option) is { Implicit: false }).Select(option => option.Name).ToHashSet());
             DomainVerbs.Print(parsed, await StorageKinds.All.Single(one => one.Name == parsed.GetValue(kind)).CreateAsync(address, wanted));
-            return 0;
-        }));
+        });
         return command;
     }
 }

@@ -31,7 +31,7 @@ static class DomainVerbs
         };
         var (where, url, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.Wait());
         var command = new Command("add-device", "Add an empty LUN to a domain.") { path, where, url, wait, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var target = CommonOptions.Target(parsed, where, url);
             if (target.Lun is { } place)
@@ -45,14 +45,13 @@ static class DomainVerbs
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);
-                return 0;
+                return;
             }
             Console.WriteLine($"{reply.Path} {(reply.Added ? "added" : "already belongs to the domain")}: "
                 + $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}");
             Console.WriteLine("Connect this LUN to every host of the pool. "
                 + "Each node looks for it at the same path and at the paths in its --device option.");
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -61,12 +60,11 @@ static class DomainVerbs
         var (where, url) = (CommonOptions.Lun(), CommonOptions.Url());
         var command = new Command("info", "Show a domain's space, timeouts and location. With --domain, reads the storage directly, "
             + "even while nodes are running.") { where, url, devices, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var pool = Reader(parsed, where, url);
             Print(parsed, await pool.AskAsync(new GetDomainRequest()));
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -75,11 +73,11 @@ static class DomainVerbs
         var (where, url) = (CommonOptions.Lun(), CommonOptions.Url());
         var command = new Command("check", "Check a domain for damage. Writes nothing. With --domain, reads the storage directly, "
             + "even while nodes are running.") { where, url, devices, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var pool = Reader(parsed, where, url);
             return Output.Report(await pool.AskAsync(new CheckDomainRequest()), parsed.GetValue(json));
-        }));
+        });
         return command;
     }
 
@@ -92,22 +90,21 @@ static class DomainVerbs
         var yes = new Option<bool>("--yes") { Description = "required, because all volumes of the domain are destroyed" };
         var command = new Command("remove", "Remove a domain and all its volumes. Refused while a host uses it.")
             { lun, devices, sectorSize, yes, wait };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var address = new DomainAddress(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), parsed.GetValue(devices));
             foreach (var kind in StorageKinds.All)
             {
                 if (await kind.FinishRemovalAsync(address))
                 {
-                    return 0;
+                    return;
                 }
             }
             foreach (var left in await StorageKinds.Find(address).RemoveAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop))
             {
                 await Console.Error.WriteLineAsync($"spm: {left}");
             }
-            return 0;
-        }));
+        });
         return command;
     }
 

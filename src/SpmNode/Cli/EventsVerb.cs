@@ -31,7 +31,7 @@ static class EventsVerb
         {
             since, kind, limit, follow, lun, url, sectorSize, json,
         };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var asked = new EventsRequest(Since: Since(parsed.GetValue(since)), Kind: Kind(parsed.GetValue(kind)), Limit: parsed.GetValue(limit));
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
@@ -44,11 +44,10 @@ static class EventsVerb
                     await Console.Error.WriteLineAsync(
                         $"spm: these are the newest {events.Count} events; --limit shows up to {EventsRequest.MostLimit}.");
                 }
-                return 0;
+                return;
             }
             await FollowAsync(pool, asked with { Limit = null }, events, parsed.GetValue(json), stop);
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -15,12 +15,12 @@ static class GarbageVerb
         {
             lun, url, sectorSize, json, wait, yes,
         };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var collect = parsed.GetValue(yes);
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, collect ? wait : null);
             return Print(await pool.AskAsync(new GarbageRequest(collect)), collect, parsed.GetValue(json));
-        }));
+        });
         return command;
     }
 

@@ -23,7 +23,7 @@ static class GuardVerb
         {
             command.Add(wait);
         }
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             if (target.Lun is { } place)
@@ -40,8 +40,7 @@ static class GuardVerb
             {
                 Output.WriteTable(["", ""], Rows(guard));
             }
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -41,25 +41,23 @@ static class GuestVerbs
         {
             qmp, name, agent, behavior, killAfter, on, url, json,
         };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
             Print(parsed, [await node.WatchGuestAsync(new WatchGuestRequest(
                 parsed.GetValue(qmp)!, parsed.GetValue(name), parsed.GetValue(behavior), parsed.GetValue(killAfter), parsed.GetValue(agent)))]);
-            return 0;
-        }));
+        });
         return command;
     }
 
     static Command List()
     {
         var command = new Command("list", "List the guests that a node watches.") { on, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
             Print(parsed, await node.GuestsAsync());
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -68,12 +66,11 @@ static class GuestVerbs
         var name = new Argument<string>("name") { Description = "as shown by 'spm guest list'" };
         var command = new Command("forget", "Stop watching a guest. Its disks are no longer extended before they fill up.")
             { name, on, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
             Print(parsed, await node.ForgetGuestAsync(parsed.GetValue(name)!));
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -19,14 +19,14 @@ static class HostCommands
     static Command List()
     {
         var list = new Command("list", "List the hosts of the pool as a node sees them.") { url, json };
-        list.SetAction(parsed => Failures.GuardAsync(async () =>
+        list.SetAction(async parsed =>
         {
             await using var node = At(parsed);
             var hosts = await node.HostsAsync();
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(hosts);
-                return 0;
+                return;
             }
             Output.WriteTable(
                 ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL"],
@@ -36,8 +36,7 @@ static class HostCommands
                     $"{h.Generation}", $"{h.SinceSeconds:0.0} s", Wish(h.Preference, h.Maintenance),
                     h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "",
                 }));
-            return 0;
-        }));
+        });
         return list;
     }
 
@@ -47,15 +46,14 @@ static class HostCommands
     {
         var to = new Option<string>("--to") { Description = "name or host id of the next SPM; by default any host that is ready" };
         var command = new Command("handover", "Hand over the SPM role gracefully; no request is lost.") { to, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = At(parsed);
             var reply = await node.HandOverAsync(new HandOverRequest(parsed.GetValue(to), null));
             Print(parsed, reply, reply.ToHostId == reply.FromHostId
                 ? $"'{reply.To}' (host id {reply.ToHostId}) is already the SPM"
                 : $"'{reply.To}' (host id {reply.ToHostId}) took over as SPM from '{reply.From}' in {reply.Milliseconds:0} ms");
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -87,7 +85,7 @@ static class HostCommands
         var yes = new Option<string>("--yes") { Description = "the dead host's name, to confirm without a prompt" };
         var command = new Command("confirm-dead", "Confirm that a host is permanently off, "
             + "so that the volumes active on it can be deleted or used elsewhere.") { host, yes, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = At(parsed);
             var which = parsed.GetValue(host)!;
@@ -96,8 +94,7 @@ static class HostCommands
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {reply.Cleared.Count} "
                 + $"{(reply.Cleared.Count == 1 ? "volume" : "volumes")} released"
                 + (reply.Repaired > 0 ? $", {reply.Repaired} unreadable parts of its activation map rebuilt" : ""));
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -106,25 +103,22 @@ static class HostCommands
         var on = CommonOptions.On();
         var command = new Command("rekey", "Replace a host's key, e.g. if it may be compromised. Takes up to half a minute, "
             + "without interrupting service.") { on, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(2)).OnAsync(parsed.GetValue(on));
             var reply = await node.RekeyAsync();
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) has a new key; the old one is no longer trusted. If the old key "
                 + "was compromised, the pool's CA may be too: run 'spm access ca --renew'");
-            return 0;
-        }));
+        });
         return command;
     }
 
-    static Task<int> WishAsync(ParseResult parsed, HostWishesRequest request) => Failures.GuardAsync(async () =>
+    static async Task WishAsync(ParseResult parsed, HostWishesRequest request)
     {
         await using var node = At(parsed);
         var reply = await node.WishAsync(parsed.GetValue(host)!, request);
         Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {(reply is { Maintenance: false, Preference: 0 } ? "" : Wish(reply.Preference, reply.Maintenance) + "; ")}{reply.Note}");
-        return 0;
-    });
-
+    }
     static string Ask(string host)
     {
         if (Console.IsInputRedirected)

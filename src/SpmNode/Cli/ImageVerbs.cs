@@ -55,7 +55,7 @@ static class ImageVerbs
         {
             optional, lun, volume, sectorSize, json,
         };
-        command.SetAction(parsed => Failures.GuardAsync(async () => (parsed.GetValue(optional), parsed.GetValue(lun)) switch
+        command.SetAction(async parsed => (parsed.GetValue(optional), parsed.GetValue(lun)) switch
         {
             ({ } path, null) => await OnImageAsync(path, async area =>
             {
@@ -64,7 +64,7 @@ static class ImageVerbs
             }),
             (null, { } path) => await EndsAsync(path, parsed.GetValue(sectorSize), parsed.GetValue(volume), parsed.GetValue(json)),
             _ => throw Refusal.Invalid("specify either a file, or --lun and --volume."),
-        }));
+        });
         return command;
     }
 
@@ -146,7 +146,7 @@ static class ImageVerbs
     static Command OnFile(string name, string what, Func<IImageFile, ParseResult, Task<int>> act)
     {
         var command = new Command(name, what) { file, json };
-        command.SetAction(parsed => Failures.GuardAsync(() => OnImageAsync(parsed.GetValue(file)!, area => act(area, parsed))));
+        command.SetAction(parsed => OnImageAsync(parsed.GetValue(file)!, area => act(area, parsed)));
         return command;
     }
 

@@ -15,18 +15,17 @@ static class JournalVerbs
         var (lun, url, sectorSize, json) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json());
         var command = new Command("show", "Show operations in progress, stored replies, and damage. Writes nothing.")
             { lun, url, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
             var journal = await pool.AskAsync(new JournalRequest());
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(journal);
-                return 0;
+                return;
             }
             Print(journal);
-            return 0;
-        }));
+        });
         return command;
     }
 

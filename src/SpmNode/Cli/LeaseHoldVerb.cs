@@ -47,7 +47,7 @@ static class LeaseHoldVerb
         };
         var words = new Argument<string[]>("command") { Description = "after --: the program and its arguments", Arity = ArgumentArity.OneOrMore };
         var command = new Command("hold", Help) { lun, name, wait, sectorSize, json, words };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var patience = Patience(parsed.GetResult(wait) is { Implicit: false }, parsed.GetValue(wait));
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
@@ -57,7 +57,7 @@ static class LeaseHoldVerb
                     DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, patience, parsed.GetValue(words)!, events,
                     started, stop),
                 events.Tell);
-        }));
+        });
         return command;
     }
 

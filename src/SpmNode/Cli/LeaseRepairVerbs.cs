@@ -16,7 +16,7 @@ static class LeaseRepairVerbs
         var name = LeaseVerbs.Name();
         var wait = new Option<bool>("--wait") { Description = "if the holder appears dead, wait until it is proven dead" };
         var command = new Command("release", "Release a lease whose holder is dead.") { lun, name, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
             // Taken and given back: what proves that it may be taken is the same, and the version grows as for every change of hands.
@@ -35,8 +35,7 @@ static class LeaseRepairVerbs
             {
                 Console.Out.WriteLine($"the lease '{wanted}' is free");
             }
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -53,7 +52,7 @@ static class LeaseRepairVerbs
         {
             lun, name, sectorSize, yes, wait, json,
         };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var wanted = parsed.GetValue(name) is { } given ? UserLeaseName.Checked(given) : null;
             var place = StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
@@ -72,7 +71,7 @@ static class LeaseRepairVerbs
                 await PrintAsync(repair, faults, written: true, parsed.GetValue(json));
                 return 0;
             }, stop);
-        }));
+        });
         return command;
     }
 

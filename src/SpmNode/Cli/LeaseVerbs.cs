@@ -105,11 +105,11 @@ static class LeaseVerbs
         {
             command.Add(option);
         }
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, writes ? wait : null);
             return await act(parsed, pool);
-        }));
+        });
         return command;
     }
 }

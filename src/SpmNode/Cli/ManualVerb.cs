@@ -14,12 +14,11 @@ static class ManualVerb
         var directory = new Argument<string>("DIRECTORY") { Description = "e.g. /usr/local/share, or ~/.local/share for the current user" };
         var verb = new Command("manual", "Write the manual pages, completions for bash, zsh and fish, and an example node.json. "
             + "The Debian package includes them.") { directory };
-        verb.SetAction(parsed => Failures.GuardAsync(() =>
+        verb.SetAction(parsed =>
         {
             var written = Write(SpmCommand.Create(), parsed.GetValue(directory)!);
             Console.Out.WriteLine($"{written} files written under {parsed.GetValue(directory)}");
-            return Task.FromResult(0);
-        }));
+        });
         return verb;
     }
 

@@ -25,7 +25,7 @@ static class MigrationVerbs
         var print = ActivationVerbs.Print();
         var command = new Command("migrate-prepare", "Activate disks that another host is still writing to, "
             + "and print the options for the destination QEMU.") { disks, print, on, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
             List<ActivateVolumeReply> active = [];
@@ -34,8 +34,7 @@ static class MigrationVerbs
                 active.Add(await node.PrepareMigrationAsync(disk));
             }
             Output.Say(parsed.GetValue(json), active, string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -59,7 +58,7 @@ static class MigrationVerbs
         {
             command.Add(via);
         }
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
             var guest = await node.WatchGuestAsync(new WatchGuestRequest(parsed.GetValue(qmp)!, parsed.GetValue(name)));
@@ -67,8 +66,7 @@ static class MigrationVerbs
             var running = new RunningGuest(node, await BeginAsync(node, work, stop));
             var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
             Output.Say(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -36,7 +36,7 @@ static class MoveVerb
     {
         var command = new Command(
             "move", "Move a volume and its parents to another domain. If it is interrupted, repeat the command.") { reference, url, toUrl, lun, toLun, speed, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var (asJson, volume) = (parsed.GetValue(json), parsed.GetValue(reference)!);
             var (from, to, run) = Ends(parsed) switch
@@ -50,8 +50,7 @@ static class MoveVerb
             var moved = await RunningGuest.TryChangeAsync(Ends(parsed).Url, new GuestWork.Move(to, RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] }, asJson, stop)
                 ?? await TerminalProgress.RunAsync("moving", asJson, run);
             Output.Say(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
-            return 0;
-        }));
+        });
         return command;
     }
 

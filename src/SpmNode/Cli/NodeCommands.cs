@@ -23,22 +23,22 @@ static class NodeCommands
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => Failures.GuardAsync(() => NodeHost.RunAsync(
-            NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find, stop)));
+        command.SetAction((parsed, stop) => NodeHost.RunAsync(
+            NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find, stop));
         return command;
     }
 
     public static Command CreateStatus()
     {
         var command = new Command("status", "Show the status of a node and its pool.") { on, url, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
             var status = await node.StatusAsync();
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(status);
-                return 0;
+                return;
             }
             if (LocalDomain.Is(status.Kind))
             {
@@ -48,7 +48,7 @@ static class NodeCommands
                         "owner: the domain is local to this host"],
                     .. status.Space is { } disk ? SpaceVerb.Rows(disk) : [], .. Active(status), .. status.Warnings.Select(w => new[] { "warning", w }),
                 ]);
-                return 0;
+                return;
             }
             var known = status.Space ?? await ReadSpaceAsync(node);
             Output.WriteTable(["", ""],
@@ -71,8 +71,7 @@ static class NodeCommands
                 .. Active(status),
                 .. status.Warnings.Select(w => new[] { "warning", w }),
             ]);
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -122,15 +122,14 @@ static class SnapshotVerbs
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             if (command.Name is "revert" or "delete")
             {
                 await ShortPrefix.CheckAsync(parsed.GetValue(disk)!, () => StorageKinds.OpenPool(parsed, Target(parsed), sectorSize));
             }
             await act(parsed, stop);
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -30,7 +30,7 @@ static class SpaceVerb
         {
             lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes,
         };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn)) with
@@ -47,8 +47,7 @@ static class SpaceVerb
             {
                 Output.WriteTable(["", ""], Rows(space));
             }
-            return 0;
-        }));
+        });
         return command;
     }
 

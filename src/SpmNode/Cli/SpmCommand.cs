@@ -71,7 +71,8 @@ public static class SpmCommand
         {
             return exitCode;
         }
-        return await parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop);
+        return await Failures.GuardAsync(() =>
+            parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop));
     }
 
     /// <remarks>

@@ -71,11 +71,11 @@ static class TaskVerbs
         {
             command.Add(argument);
         }
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             await using var node = await RunningGuest.AtAsync(CommonOptions.NodeAt(parsed, url), arguments is [] ? null : parsed.GetValue(task));
             return await act(node, parsed, stop);
-        }));
+        });
         return command;
     }
 

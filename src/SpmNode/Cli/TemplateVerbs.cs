@@ -111,7 +111,7 @@ static class TemplateVerbs
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var (place, node) = CommonOptions.Target(parsed, lun, url);
             await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Local(place,
@@ -123,8 +123,7 @@ static class TemplateVerbs
                     parsed.GetValue(reference)!, () => place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader());
             }
             await act(pool, parsed, stop);
-            return 0;
-        }));
+        });
         return command;
     }
 }

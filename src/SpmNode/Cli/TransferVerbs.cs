@@ -36,7 +36,7 @@ static class TransferVerbs
         };
         var command = new Command("import", "Create a volume from a disk image on this host.")
             { file, format, become, size, alias, uuid, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var path = parsed.GetValue(file)!;
             var request = new CreateVolumeRequest(
@@ -53,8 +53,7 @@ static class TransferVerbs
             var volume = await TerminalProgress.RunAsync("importing", parsed.GetValue(json), progress => ImportAsync(pool, request, source, progress, stop));
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -88,7 +87,7 @@ static class TransferVerbs
         };
         var command = new Command("export", "Export the content of a volume to a new file on this host.")
             { reference, file, format, since, force, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var (volume, kind) = (parsed.GetValue(reference)!, Declared(parsed.GetValue(format)!));
             var former = parsed.GetValue(since);
@@ -110,7 +109,7 @@ static class TransferVerbs
                 : $"{reply.File} contains the differences from {former}. To use a full export of that as its backing file: qemu-img rebase "
                     + $"-u -b FULL.qcow2 -F qcow2 {reply.File}");
             return 0;
-        }));
+        });
         return command;
     }
 
@@ -124,7 +123,7 @@ static class TransferVerbs
         var file = new Option<string?>("--file") { Description = "measure this disk image instead of a volume; needs --format" };
         var format = Format("the format of the file", required: false);
         var command = new Command("measure", "Show how much space a copy of a volume, or of a disk image, needs.") { reference, file, format, lun, url, sectorSize, wait, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var reply = (parsed.GetValue(reference), parsed.GetValue(file), parsed.GetValue(format)) switch
             {
@@ -135,7 +134,7 @@ static class TransferVerbs
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);
-                return 0;
+                return;
             }
             Output.WriteTable(["", ""],
             [
@@ -145,8 +144,7 @@ static class TransferVerbs
                 ["cow, read-only", SizeText.Format(reply.CowInternalBytes)],
                 ["raw volume", SizeText.Format(reply.RawBytes)],
             ]);
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -342,7 +342,7 @@ static class VolumeVerbs
         {
             command.Add(wait);
         }
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var asked = read(parsed);
@@ -352,8 +352,7 @@ static class VolumeVerbs
             }
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, writes ? wait : null);
             await act(pool, parsed, asked, stop);
-            return 0;
-        }));
+        });
         return command;
     }
 

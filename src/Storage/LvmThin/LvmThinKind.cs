@@ -40,11 +40,10 @@ sealed class LvmThinKind : IStorageKind
         var order = new Argument<string>("order") { Description = "a file that specifies the template and its location" };
         var command = new Command("serve", "Serve a template to the volumes on this host that are linked to it.") { order };
         command.Hidden = true;
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             await TemplateServing.ServeAsync(parsed.GetValue(order)!, () => Console.WriteLine("serving"), stop);
-            return 0;
-        }));
+        });
         return command;
     }
 }

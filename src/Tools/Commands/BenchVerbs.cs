@@ -18,12 +18,11 @@ static class BenchVerbs
         var json = CommonOptions.Json();
         var command = new Command("live", "Measure snapshots and merges while QEMU writes, compared with qemu-img commit and a plain copy.")
             { json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             Print(await LiveBench.RunAsync(Console.Error.WriteLine, stop), parsed.GetValue(json), ["MEASUREMENT", "MEDIAN", "WORST"],
                 one => [one.What, $"{one.Median} {one.Unit}", $"{one.Worst} {one.Unit}"]);
-            return 0;
-        }));
+        });
         return command;
     }
 
@@ -51,7 +50,7 @@ static class BenchVerbs
         var json = CommonOptions.Json();
         var command = new Command("extend", "Measure the throughput and latency of durable extends.")
             { lvs, requests, single, guest, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var asJson = parsed.GetValue(json);
             void Progress(string line) => Console.Error.WriteLine(line);
@@ -75,7 +74,7 @@ static class BenchVerbs
             {
                 Directory.Delete(directory, recursive: true);
             }
-        }));
+        });
         return command;
     }
 

@@ -38,7 +38,7 @@ static class DemoVerb
         {
             hosts, seconds, kind, lun, keep, json,
         };
-        verb.SetAction((parsed, stop) => Failures.GuardAsync(() =>
+        verb.SetAction((parsed, stop) =>
         {
             var options = new DemoOptions(
                 parsed.GetValue(hosts), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(lun), parsed.GetValue(keep), parsed.GetValue(json))
@@ -46,7 +46,7 @@ static class DemoVerb
                 OnFiles = parsed.GetValue(kind) == "file",
             };
             return parsed.GetValue(kind) is "btrfs" or "thin" ? MachinesDemo.RunAsync(parsed.GetValue(kind)!, options, stop) : DemoRun.RunAsync(options.Validated(), stop);
-        }));
+        });
         return verb;
     }
 }

@@ -23,7 +23,7 @@ static class DiskBenchVerb
         var json = CommonOptions.Json();
         var command = new Command("disk", "Measure a guest's disk with fio, compared with the bare file, qemu-nbd and nbdkit.")
             { seconds, rounds, guests, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var (time, asJson) = (parsed.GetValue(seconds), parsed.GetValue(json));
             if (time is < 1 or > 86400 || parsed.GetValue(rounds) is < 1 or > 99 || parsed.GetValue(guests) is < 1 or > 256)
@@ -34,7 +34,7 @@ static class DiskBenchVerb
             if (parsed.GetValue(guests) is { } count)
             {
                 BenchVerbs.Print(await BusyNodeBench.RunAsync(count, TimeSpan.FromSeconds(time ?? 60), progress, stop), asJson);
-                return 0;
+                return;
             }
             var results = await DiskBench.RunAsync(TimeSpan.FromSeconds(time ?? 2), parsed.GetValue(rounds), progress, stop);
             BenchVerbs.Print(results, asJson, ["WORKLOAD", "QUEUE DEPTH", "SERVER", "IOPS", "P99", "CPU PER I/O", "CPU STEAL"], result =>
@@ -42,8 +42,7 @@ static class DiskBenchVerb
                 $"{SizeText.Format(result.BlockBytes)} {result.Pattern.Replace("rand", "random ", StringComparison.Ordinal)}", $"{result.AtOnce}", result.Server,
                 $"{result.PerSecond}", $"{result.P99Milliseconds} ms", result.ProcessorMicroseconds is { } spent ? $"{spent} µs" : "–", $"{result.StolenPercent} %",
             ]);
-            return 0;
-        }));
+        });
         return command;
     }
 }

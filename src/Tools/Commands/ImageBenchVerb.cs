@@ -18,7 +18,7 @@ static class ImageBenchVerb
         };
         var json = CommonOptions.Json();
         var command = new Command("image", "Compare 'spm image end' with 'qemu-img check'.") { files, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var directory = Directory.CreateTempSubdirectory("spm-bench-").FullName;
             try
@@ -42,7 +42,7 @@ static class ImageBenchVerb
             {
                 Directory.Delete(directory, recursive: true);
             }
-        }));
+        });
         return command;
     }
 

@@ -30,7 +30,7 @@ static class LeaseBenchVerb
         {
             renewals, scale, seconds, json,
         };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var asJson = parsed.GetValue(json);
             void Progress(string line)
@@ -63,7 +63,7 @@ static class LeaseBenchVerb
             {
                 Directory.Delete(directory, recursive: true);
             }
-        }));
+        });
         return command;
     }
 

@@ -20,7 +20,7 @@ static class MessagesBenchVerb
         var json = CommonOptions.Json();
         var command = new Command("messages", "Measure requests between hosts: Akka compared with HTTP, with and without TLS.")
             { requests, idle, seconds, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             var (count, duration, asJson) = (parsed.GetValue(requests), parsed.GetValue(seconds), parsed.GetValue(json));
             if (count is < 100 or > 1_000_000 || duration is < 5 or > 3600)
@@ -53,7 +53,7 @@ static class MessagesBenchVerb
             {
                 Directory.Delete(directory, recursive: true);
             }
-        }));
+        });
         return command;
     }
 }

@@ -18,7 +18,7 @@ static class PoolBenchVerb
         var hosts = new Option<int>("--hosts") { Description = "number of hosts on a LUN", DefaultValueFactory = _ => 239 };
         var json = CommonOptions.Json();
         var command = new Command("pool", "Measure commands and an idle node in a pool with many volumes, and in one with many hosts.") { volumes, hosts, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             if (parsed.GetValue(volumes) is < 1 or > 50000 || parsed.GetValue(hosts) is < 2 or > 239)
             {
@@ -28,8 +28,7 @@ static class PoolBenchVerb
             var figures = await PoolBench.RunAsync(parsed.GetValue(volumes), parsed.GetValue(hosts), asJson ? _ => { } : Console.Error.WriteLine, stop);
             BenchVerbs.Print(figures, asJson, ["POOL", "MEASUREMENT",
                 "RESULT"], figure => [figure.Pool, figure.What, $"{figure.Value} {figure.Unit}"]);
-            return 0;
-        }));
+        });
         return command;
     }
 }

@@ -24,7 +24,7 @@ static class HostSetupVerb
         var undo = new Option<bool>("--undo") { Description = "show the removal of the lines; with --yes, remove them" };
         var command = new Command("setup", "Show the lvmlocal.conf lines that hide the pool's LUNs from this host's lvm2; "
             + "with --yes, write them.") { lun, root, sectorSize, yes, undo, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () =>
+        command.SetAction(async parsed =>
         {
             foreach (var given in parsed.GetValue(lun)!)
             {
@@ -50,11 +50,10 @@ static class HostSetupVerb
                     HostPlan.Change would => new HostSetupReply(folder.Local, written, [.. would.Removed], [.. would.Added], [.. would.Notes]),
                     _ => new HostSetupReply(folder.Local, false, [], [], [((HostPlan.Nothing)plan).Why]),
                 });
-                return 0;
+                return;
             }
             Show(plan, folder.Local, written, back);
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -44,8 +44,8 @@ static class InitVerbs
         {
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, config, sectorSize, yes, json,
         };
-        command.SetAction(parsed => Failures.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.FirstAsync(
-            Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout), WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) }))));
+        command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
+            Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout), WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) })));
         return command;
     }
 
@@ -54,7 +54,7 @@ static class InitVerbs
         var lun = new Option<string>("--lun", "--domain") { Description = "the pool's LUN", Required = true };
         var command = new Command("join", "Add this machine to a pool as a host. Shows the plan and prompts for confirmation.")
             { lun, name, address, watchdog, config, sectorSize, yes, json };
-        command.SetAction(parsed => Failures.GuardAsync(async () => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun))))));
+        command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun)))));
         return command;
     }
 

@@ -25,8 +25,8 @@ static class MetadataVerbs
     {
         var luns = Luns();
         var command = new Command("check", "Read every copy of the metadata and report damage and differences. Writes nothing.") { luns, sectorSize, json };
-        command.SetAction(parsed => Failures.GuardAsync(() => OnAsync(
-            parsed, luns, async devices => Output.Report(await MetadataCheck.RunAsync([.. devices.Select(device => device.Metadata)]), parsed.GetValue(json)))));
+        command.SetAction(parsed => OnAsync(
+            parsed, luns, async devices => Output.Report(await MetadataCheck.RunAsync([.. devices.Select(device => device.Metadata)]), parsed.GetValue(json))));
         return command;
     }
 
@@ -38,7 +38,7 @@ static class MetadataVerbs
         var luns = Luns();
         var output = new Option<string?>("--output") { Description = "write to this new file instead of stdout" };
         var command = new Command("dump", "Print the current metadata text. vgcfgrestore and 'spm metadata restore' accept it.") { luns, output, sectorSize };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(() => OnAsync(parsed, luns, async devices =>
+        command.SetAction((parsed, stop) => OnAsync(parsed, luns, async devices =>
         {
             var read = await MetadataReader.ReadAsync([.. devices.Select(device => device.Metadata)]);
             if (read.Group is null)
@@ -58,7 +58,7 @@ static class MetadataVerbs
                 await stdout.WriteAsync(text, stop);
             }
             return 0;
-        })));
+        }));
         return command;
     }
 
@@ -73,7 +73,7 @@ static class MetadataVerbs
         var wait = CommonOptions.WaitForDead();
         var command = new Command("restore", "Restore a domain's metadata from a saved text. "
             + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, wait, sectorSize };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             DomainAddress.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
             var kept = Read(parsed.GetValue(from)!);
@@ -86,8 +86,7 @@ static class MetadataVerbs
             using var device = LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize));
             var group = await OfflineRestore.RunAsync(device, CommandPorts.Offline(), kept, parsed.GetValue(wait), stop);
             Console.Out.WriteLine($"restored seqno {kept.Seqno} of {group.Name} as epoch {group.Epoch}, seqno {group.Seqno}: {group.LogicalVolumes.Length} volumes. Run 'spm domain check' to see whether the volumes' records match.");
-            return 0;
-        }));
+        });
         return command;
     }
 

@@ -23,7 +23,7 @@ static class ResizeDeviceVerb
         var (sectorSize, json) = (CommonOptions.SectorSize(), CommonOptions.Json());
         var command = new Command("resize-device", "Use the new space on LUNs that have grown. Stop every node first.")
             { lun, devices, sectorSize, json };
-        command.SetAction((parsed, stop) => Failures.GuardAsync(async () =>
+        command.SetAction(async (parsed, stop) =>
         {
             DomainAddress.RefuseDirectory(parsed.GetValue(lun)!,
                 "has no devices of its own: grow the file system, and the domain can use the space immediately");
@@ -33,7 +33,7 @@ static class ResizeDeviceVerb
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);
-                return 0;
+                return;
             }
             foreach (var device in reply)
             {
@@ -42,8 +42,7 @@ static class ResizeDeviceVerb
                     : $"{device.Path} is {SizeText.Format(device.Bytes)}, "
                         + $"{SizeText.Format(device.Bytes - device.BeforeBytes)} more than before");
             }
-            return 0;
-        }));
+        });
         return command;
     }
 }
