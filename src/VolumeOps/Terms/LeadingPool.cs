@@ -1,0 +1,161 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Grants;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.VolumeOps.Live;
+using OvirtSpm.VolumeOps.Recovery;
+
+namespace OvirtSpm.VolumeOps.Terms;
+
+/// <summary>What the SPM does alike on every kind of shared storage. R24: a repeated request gets its first answer.</summary>
+abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFence fence, TimeProvider clock) : ILeadingPool
+{
+    readonly GrantChanges grants = new(area, fence, clock);
+    Parts parts = null!;
+
+    /// <summary>The types of the requests that it answers.</summary>
+    public IEnumerable<Type> Answered => parts.Handlers.Answered;
+
+    public abstract int VolumeCount { get; }
+
+    public abstract IReadOnlyList<string> Warnings { get; }
+
+    protected RequestDeduplicator Requests { get; } = new(journal);
+
+    protected LeaseCreation Leases { get; } = new(area, fence, clock);
+
+    public abstract PoolSpace Space();
+
+    public abstract Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name);
+
+    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        await parts.Drift.BeforeAsync(request);
+        return await parts.Handlers.AnswerAsync(request, progress, stop);
+    }
+
+    public Task SetAuthorityAsync(byte[] certificate, string? replaces) => grants.SetAuthorityAsync(certificate, replaces);
+
+    public Task RecoverAsync(CancellationToken stop) => Task.WhenAll(parts.Recovery.RunAsync(stop), parts.Live.RecoverAsync(stop));
+
+    public async Task RecoverOnceAsync()
+    {
+        await parts.Recovery.RunOnceAsync();
+        await parts.Live.RecoverOnceAsync();
+    }
+
+    public TaskReply? Recall(RequestId id) => TaskRecall.Find(journal, id, Known);
+
+    public IMoveSource Leaving(RequestId? id = null) => Source(id);
+
+    /// <summary>This pool as the destination of a move.</summary>
+    public abstract MoveTarget Arriving(RequestId? id = null);
+
+    public bool Has(DepartureRequest request) => Source(null).Has(request);
+
+    public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
+        Requests.AskAsync(
+            id, OperationKind.Remove, known => Source(known).LeaveAsync(request.Volume, departure, Describe, stop), MoveSource.LeftBefore);
+
+    public Task<VolumeReply> ReceiveVolumeAsync(
+        IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Requests.AskAsync(
+        id, OperationKind.Create, async known => Describe(await new VolumeMove(source, Arriving(known)).RunAsync(reference, progress, stop)),
+        CreatedBefore);
+
+    public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
+        CreateOnceAsync(request, new ImageOrigin.FileOf(file), progress, stop);
+
+    public Task<VolumeReply> UploadVolumeAsync(CreateVolumeRequest request, Upload upload, IProgress<double> progress, CancellationToken stop) =>
+        CreateOnceAsync(request, new ImageOrigin.Sent(upload), progress, stop);
+
+    public Task<VolumeReply> DownloadVolumeAsync(string reference, Download download, CancellationToken stop) =>
+        parts.Export.DownloadAsync(reference, download, Describe, stop);
+
+    public Task ExportVolumeAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
+        parts.Export.ExportAsync(reference, path, format, progress, stop);
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    /// <summary>The last step of a subclass's constructor.</summary>
+    /// <param name="rules">Recover the kind's own operations.</param>
+    /// <param name="handlers">Answer the kind's own requests; the common ones are added.</param>
+    protected void Connect(
+        ImageWork work, ImageChanges images, IVolumeImager imager, LiveOperations live, IRecoveryRule[] rules, RequestHandlers handlers, ILogger log)
+    {
+        var export = new ImageExport(work, imager, GrowthPolicy.Default);
+        handlers = handlers
+            .On<CreateVolumeRequest, VolumeReply>((asked, progress, stop) => CreateOnceAsync(asked, null, progress, stop))
+            .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeOnceAsync(asked, progress))
+            .On(async (VolumeChange.Freeze asked) => Describe(await live.TakeSnapshotAsync(asked)))
+            .On(async (VolumeChange.Revert asked) => Describe(await live.RevertAsync(asked)))
+            .On<LiveStep, LiveStepReply>(live.StepAsync)
+            .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
+            .On((CreateLeaseRequest asked) => Leases.CreateAsync(asked.Name, asked.Request))
+            .On((RebuildLeasesRequest _) => Leases.RebuildAsync())
+            .On((AddGrantRequest asked) => grants.AddAsync(asked))
+            .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));
+        parts = new(images, export, new ImageDrift(work, imager), live, new(journal, fence, [.. rules, .. images.Rules], clock, log), handlers);
+    }
+
+    /// <summary>Call while the volume is locked for its removal.</summary>
+    protected static async Task RefuseBusyAsync(ImageWork work, VolumeInfo volume)
+    {
+        await LiveMarks.RefuseInWorkAsync(work, volume);
+        if (work.IsMerging(volume))
+        {
+            // Half of it may be in its parent, which would be unreadable without it.
+            throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and will be deleted by the merge. "
+                + "'spm journal show' shows what the merge is waiting for.");
+        }
+    }
+
+    protected abstract VolumeInfo? Find(Guid volume);
+
+    protected abstract IEnumerable<VolumeInfo> Called(string alias);
+
+    protected abstract VolumeReply Describe(VolumeInfo volume);
+
+    protected abstract MoveSource Source(RequestId? id);
+
+    protected abstract Task<VolumeInfo> CreateAsync(
+        CreateVolumeRequest request, RequestId? id, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop);
+
+    VolumeReply? Known(Guid volume) => Find(volume) is { } there ? Describe(there) : null;
+
+    Task<VolumeReply> CreateOnceAsync(CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
+        Requests.AskAsync(
+            request.Request, OperationKind.Create, async id => Introduce(await CreateAsync(request, id, origin, progress, stop)), CreatedBefore);
+
+    Task<VolumeReply> CreatedBefore(Guid volume) =>
+        Task.FromResult(Known(volume) ?? throw Refusal.NotFound($"volume {volume} was created by this request and has since been deleted."));
+
+    Task<VolumeReply> ChangeOnceAsync(VolumeChange change, IProgress<double>? progress)
+    {
+        return ImageChanges.KindOf(change) is not { } kind ? ChangeAsync(null) : Requests.AskAsync(
+            change.Request, kind, ChangeAsync, volume => Task.FromResult(Known(volume) ?? (change.IsMerge ? VolumeReply.Merged($"{volume}")
+                : throw Refusal.NotFound($"volume {volume} was changed by this request and has since been deleted."))));
+
+        async Task<VolumeReply> ChangeAsync(RequestId? id)
+        {
+            var changed = await parts.Images.ChangeAsync(change, id, CancellationToken.None, progress);
+            return change is VolumeChange.Describe ? Introduce(changed) : Describe(changed);
+        }
+    }
+
+    /// <summary>Describes a volume that has just been named, with the others of that name.</summary>
+    VolumeReply Introduce(VolumeInfo volume)
+    {
+        var namesakes = (volume.Alias is { } alias ? Called(alias) : []).Where(other => other.Uuid != volume.Uuid).ToList();
+        return Describe(volume) with { Namesakes = namesakes.Count == 0 ? null : namesakes.ConvertAll(other => other.Name) };
+    }
+
+    sealed record Parts(
+        ImageChanges Images, ImageExport Export, ImageDrift Drift, LiveOperations Live, OperationRecovery Recovery, RequestHandlers Handlers);
+}
