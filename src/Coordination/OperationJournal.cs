@@ -27,17 +27,6 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     /// <summary>Called with an operation that nobody attends to any more and that has not ended.</summary>
     public Action? Abandoned { get; set; }
 
-    public JournalPosition Position
-    {
-        get
-        {
-            lock (gate)
-            {
-                return writer.Position;
-            }
-        }
-    }
-
     /// <summary>Gives an operation its number; it is open once the record has been committed, and its caller's until <see cref="Leave"/>.</summary>
     public JournalRecord.Begun Begin(OperationKind kind, RequestId? request, Guid volume, long fromBytes = 0, long toBytes = 0)
     {
@@ -78,17 +67,6 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
             lock (gate)
             {
                 return [.. writer.State.Open.Where(IsOpen)];
-            }
-        }
-    }
-
-    public int KeptAnswers
-    {
-        get
-        {
-            lock (gate)
-            {
-                return writer.State.KeptCount;
             }
         }
     }

@@ -22,7 +22,6 @@ internal static class Errno
     public const int EROFS = 30;
     public const int ENOSYS = 38;
     public const int ENOTEMPTY = 39;
-    public const int ELOOP = 40;
     public const int EOPNOTSUPP = 95;
     public const int ESTALE = 116;
     public const int EDQUOT = 122;

@@ -10,7 +10,7 @@ using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode;
 
-/// <summary>The kinds of storage. Outside a kind's own project, only this list names it.</summary>
+/// <summary>The kinds of storage. Apart from the demo and the benchmarks, only this list names one.</summary>
 static class StorageKinds
 {
     /// <summary>The first is the default. An address is offered to the last one first: the earlier kinds accept more.</summary>

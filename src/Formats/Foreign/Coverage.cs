@@ -6,8 +6,6 @@ public sealed class Coverage(long sizeBytes)
     /// <summary>Start → end; disjoint, and never touching each other.</summary>
     readonly SortedList<long, long> runs = [];
 
-    public long SizeBytes => sizeBytes;
-
     public long CoveredBytes { get; private set; }
 
     public bool IsWhole => CoveredBytes == sizeBytes;

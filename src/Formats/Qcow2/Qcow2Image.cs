@@ -15,8 +15,6 @@ public sealed class Qcow2Image
     /// <summary>Reads of the image so far.</summary>
     public int Reads => Source.Reads;
 
-    public long BytesRead => Source.BytesRead;
-
     /// <summary>Clusters the image has; the last one may be in part behind its end.</summary>
     public long Clusters => Header.ClustersOf(SizeBytes);
 

@@ -6,7 +6,6 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// <remarks><code>0 u64 magic   8 u32 version   12 u32 CRC-32C of the whole sector, this field as zero</code></remarks>
 internal static class SectorSeal
 {
-    public const int HeaderBytes = 16;
     private const int ChecksumOffset = 12;
 
     public static void Open(Span<byte> sector, ulong magic, uint version)

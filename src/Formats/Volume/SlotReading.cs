@@ -38,9 +38,6 @@ public enum SlotAgreement
 public sealed record SlotReading(
     int Number, VolumeSlot? Slot, SlotError Error, string Key, SlotAgreement Agreement, SlotRecord? Record, RecordError RecordError)
 {
-    /// <summary>How much of a slot is to be read and given to <see cref="Read"/>: text and record, whole sectors of any device.</summary>
-    public const int SizeBytes = SlotGeometry.StrideBytes;
-
     /// <param name="number">Which slot the bytes were read from.</param>
     /// <param name="bytes">From the start of the slot; 512 bytes are enough for the text, 1024 for the record, a whole slot is fine.</param>
     /// <param name="domain">The domain that was read.</param>

@@ -89,8 +89,6 @@ public sealed record LeaderRecord
     /// <summary>The holder's io timeout in seconds as read from a lockspace sector; 0 when it states none.</summary>
     public int IoTimeoutSeconds => IoTimeoutField & 0xFF;
 
-    public uint Major => Version >> 16;
-
     /// <param name="sector">At least 200 bytes from the start of the sector.</param>
     /// <param name="leader">What the bytes say, also when they are not believed for their checksum or flags; null otherwise.</param>
     public static RecordError TryParse(LeaderKind kind, ReadOnlySpan<byte> sector, out LeaderRecord? leader)

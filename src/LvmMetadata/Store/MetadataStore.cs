@@ -35,9 +35,6 @@ public sealed class MetadataStore
     /// <summary>Texts by other writers that were met since this store was opened.</summary>
     public long ForeignWritesSeen { get; private set; }
 
-    /// <summary>Bytes the largest text of this group may have, closing NUL included.</summary>
-    public long MaxTextBytes => copies.Count == 0 ? 0 : copies.Min(copy => copy.Ring.MaxTextBytes);
-
     /// <param name="pvs">All physical volumes of the group.</param>
     /// <param name="clock">Time stamps in the text.</param>
     /// <param name="host">This host's name in the text.</param>
@@ -199,25 +196,6 @@ public sealed class MetadataStore
     {
         using var _ = Enter();
         return await writer.FindForeignAsync(copies);
-    }
-
-    /// <summary>For hosts that only read: takes what is on disk now, never older than <see cref="Current"/> (R5).</summary>
-    /// <exception cref="IOException">A device failed.</exception>
-    /// <exception cref="InvalidOperationException">This store leads: what it committed is current.</exception>
-    public async ValueTask<VolumeGroupRead> RefreshAsync()
-    {
-        using var _ = Enter();
-        if (Epoch is not null)
-        {
-            throw new InvalidOperationException("a store that leads does not refresh; it polls and adopts");
-        }
-        var read = await MetadataReader.ReadAsync(pvs, Current.Version, othersElsewhere);
-        if (read.Group is { } group)
-        {
-            Current = group;
-            copies = MetadataCopy.From(pvs, read);
-        }
-        return read;
     }
 
     private async ValueTask<TakeOverOutcome> RollForwardAsync(

@@ -14,8 +14,6 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
 
     public NodeClient Node => node;
 
-    public TaskReply Now => task;
-
     public static Option<string> Guest() => new("--guest") { Description = "all disks in the pool that this watched guest writes to" };
 
     public static Option<string> Speed() => new("--speed")

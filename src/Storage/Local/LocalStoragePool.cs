@@ -56,9 +56,6 @@ sealed class LocalStoragePool : IWorkingPool
             .On<ForgetTemplateRequest, DeleteVolumeReply>(ForgetAsync);
     }
 
-    /// <summary>What it answers.</summary>
-    public IEnumerable<Type> Answered => handlers.Answered;
-
     public Task<PoolSpace> SpaceAsync() => space.NowAsync();
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)

@@ -31,8 +31,6 @@ sealed class DemoQemu : IAsyncDisposable
     /// <summary>The QMP socket that is free for the node.</summary>
     public string WatchSocket { get; }
 
-    public ChildProcess Process => process;
-
     /// <param name="name">Short: part of socket names.</param>
     /// <param name="blockDevice">What the activation printed.</param>
     /// <exception cref="Refusal">QEMU is missing or does not open the volume; its own words are told.</exception>
