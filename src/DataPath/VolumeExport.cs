@@ -146,7 +146,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone)
     {
         metrics?.Requested(RequestKind.Write, data.Length);
-        var write = new VolumeChange(fua ? VolumeChange.Verb.WriteDurable : VolumeChange.Verb.Write, offsetBytes, data.Length, data);
+        var write = new RangeChange(fua ? RangeChange.Verb.WriteDurable : RangeChange.Verb.Write, offsetBytes, data.Length, data);
         return standby is { } waiting ? WriteInTurnAsync(write, waiting, gone) : WriteAsync(write, gone);
     }
 
@@ -172,7 +172,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return Answer(error);
         }
 
-        var done = await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? VolumeChange.Verb.Zero : VolumeChange.Verb.ZeroPunch, offsetBytes, lengthBytes), gone);
+        var done = await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? RangeChange.Verb.Zero : RangeChange.Verb.ZeroPunch, offsetBytes, lengthBytes), gone);
         return done == NbdError.None && flags.HasFlag(NbdCommandFlags.ForceUnitAccess) ? await FlushAsync(gone) : done;
     }
 
@@ -190,7 +190,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return NbdError.None;
         }
 
-        var done = await ChangeAsync(new(VolumeChange.Verb.Discard, offsetBytes, inside), gone);
+        var done = await ChangeAsync(new(RangeChange.Verb.Discard, offsetBytes, inside), gone);
         return done == NbdError.None && fua ? await FlushAsync(gone) : done;
     }
 
@@ -253,21 +253,21 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         }
     }
 
-    async ValueTask<NbdError> WriteInTurnAsync(VolumeChange write, Standby waiting, CancellationToken gone)
+    async ValueTask<NbdError> WriteInTurnAsync(RangeChange write, Standby waiting, CancellationToken gone)
     {
         await AwaitTurnAsync(waiting, gone);
         return await WriteAsync(write, gone);
     }
 
-    ValueTask<NbdError> WriteAsync(in VolumeChange write, CancellationToken gone) =>
+    ValueTask<NbdError> WriteAsync(in RangeChange write, CancellationToken gone) =>
         RefusalOfChange(write.OffsetBytes, write.LengthBytes, NbdError.NoSpace) is { } refused ? new(Answer(refused))
         : write.OffsetBytes + write.LengthBytes > table.AllocatedBytes ? WriteWhenGrownAsync(write, gone)
         : ChangeAsync(write, gone);
 
-    async ValueTask<NbdError> WriteWhenGrownAsync(VolumeChange write, CancellationToken gone) =>
+    async ValueTask<NbdError> WriteWhenGrownAsync(RangeChange write, CancellationToken gone) =>
         await held.WaitAsync(write.OffsetBytes + write.LengthBytes, write.Data.Length, gone) is var error and not NbdError.None ? Answer(error) : await ChangeAsync(write, gone);
 
-    async ValueTask<NbdError> ChangeAsync(VolumeChange change, CancellationToken gone)
+    async ValueTask<NbdError> ChangeAsync(RangeChange change, CancellationToken gone)
     {
         if (!issued.TryBegin())
         {
@@ -299,7 +299,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 {
                     await change.Begin(piece, done);
                 }
-                else if (issue(VolumeChange.Beginning(change, piece, done)) is { } issuing)
+                else if (issue(RangeChange.Beginning(change, piece, done)) is { } issuing)
                 {
                     await issuing;
                 }

@@ -4,7 +4,7 @@ namespace OvirtSpm.DataPath;
 
 /// <summary>What a request does to a range of a volume, piece by piece.</summary>
 /// <param name="Data">Of a write.</param>
-internal readonly record struct VolumeChange(VolumeChange.Verb Does, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
+internal readonly record struct RangeChange(RangeChange.Verb Does, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
 {
     public enum Verb
     {
@@ -25,5 +25,5 @@ internal readonly record struct VolumeChange(VolumeChange.Verb Does, long Offset
     };
 
     /// <summary>For a fence, which asks and issues in one.</summary>
-    public static Func<ValueTask> Beginning(VolumeChange change, VolumeSegment piece, long doneBytes) => () => change.Begin(piece, doneBytes);
+    public static Func<ValueTask> Beginning(RangeChange change, VolumeSegment piece, long doneBytes) => () => change.Begin(piece, doneBytes);
 }
