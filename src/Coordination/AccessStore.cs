@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
 
 namespace OvirtSpm.Coordination;
 

@@ -1,6 +1,4 @@
 using OvirtSpm.Formats.EventLog;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
 
 namespace OvirtSpm.Coordination;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Coordination;

@@ -1,4 +1,3 @@
-using OvirtSpm.Leases;
 using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Coordination;

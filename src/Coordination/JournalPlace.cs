@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Collections.Immutable;
 using OvirtSpm.Formats.Journal;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.Coordination;
 

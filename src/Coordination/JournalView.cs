@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.Coordination;
 

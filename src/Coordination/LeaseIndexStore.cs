@@ -1,6 +1,3 @@
-using OvirtSpm.Formats.Xleases;
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Coordination;
 
 /// <summary>The index of named leases on the LUN. Any host reads it; only the SPM writes it.</summary>

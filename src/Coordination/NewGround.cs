@@ -1,8 +1,4 @@
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Xleases;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination;

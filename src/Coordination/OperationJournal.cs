@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Coordination;

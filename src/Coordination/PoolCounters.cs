@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Coordination;
 
 /// <summary>What the writer did, counted for status, metrics and the demo's summary.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Coordination;
 
 /// <summary>Identities from the one source of randomness, so that a simulation can replay them.</summary>

@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
 
 namespace OvirtSpm.Coordination;
 

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.DataPath;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.DataPath.Nbd;
-
 namespace OvirtSpm.DataPath;
 
 /// <summary>An export that asks before every change (R13): for data written on behalf of the pool, not of a guest.</summary>

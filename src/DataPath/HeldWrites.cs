@@ -1,5 +1,3 @@
-using OvirtSpm.DataPath.Nbd;
-
 namespace OvirtSpm.DataPath;
 
 /// <summary>The writes of one volume that wait for it to grow, and the one question to the SPM they share.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.DataPath;
 
 /// <summary>An active volume, however its guests reach it: served by this process, or mapped by the kernel.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.DataPath.Nbd;
-
 namespace OvirtSpm.DataPath;
 
 /// <summary>Port: serves exports to QEMU on Unix sockets.</summary>

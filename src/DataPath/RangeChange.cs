@@ -1,5 +1,3 @@
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.DataPath;
 
 /// <summary>What a request does to a range of a volume, piece by piece.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.DataPath.Nbd;
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.DataPath;
 
 /// <summary>Changes of an export's access and size while its guest has it open.</summary>

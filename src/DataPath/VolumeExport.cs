@@ -1,7 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using OvirtSpm.DataPath.Nbd;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.DataPath;
 

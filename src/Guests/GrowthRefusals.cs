@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Guests;
 

@@ -1,7 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Monitor.Guests;
 
 namespace OvirtSpm.Guests;
 

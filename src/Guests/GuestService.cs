@@ -1,11 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Monitor;
-using OvirtSpm.Monitor.Guests;
-using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests;

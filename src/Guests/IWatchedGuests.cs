@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Guests;
 
 /// <summary>Port: the guests that are watched, kept for the node's next life in the same boot of the machine. They go on writing meanwhile.</summary>

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Monitor.Guests;
 
 namespace OvirtSpm.Guests;
 

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests;

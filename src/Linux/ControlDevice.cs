@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Leases;
 using OvirtSpm.Linux.Rings;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Linux;
 

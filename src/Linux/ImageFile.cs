@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using OvirtSpm.Contracts;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Linux;

@@ -1,5 +1,4 @@
 using OvirtSpm.DataPath.Nbd;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

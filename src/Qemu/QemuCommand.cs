@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Qemu;
 

@@ -1,11 +1,6 @@
 using System.Text.Json;
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

@@ -1,10 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

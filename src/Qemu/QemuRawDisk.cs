@@ -1,7 +1,5 @@
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

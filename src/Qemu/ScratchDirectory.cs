@@ -1,5 +1,3 @@
-using OvirtSpm.Linux.Processes;
-
 namespace OvirtSpm.Qemu;
 
 /// <summary>A directory for one piece of work, mode 0700, gone with it; the next program that looks removes what a killed one left.</summary>

@@ -1,7 +1,5 @@
 using System.Text.Json;
-using OvirtSpm.DataPath;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

@@ -1,9 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Nbd;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

@@ -1,10 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

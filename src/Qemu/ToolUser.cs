@@ -1,6 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Qemu;
 

@@ -1,12 +1,8 @@
 using System.CommandLine;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Block;
 using OvirtSpm.Storage.Btrfs;
 using OvirtSpm.Storage.Files;
 using OvirtSpm.Storage.LvmThin;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Api.Client;
 
 namespace OvirtSpm.Terminal;
 

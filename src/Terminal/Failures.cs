@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Terminal;
 
 /// <summary>How a verb that did not work ends: a sentence for people, with --json an object for programs behind it, and the exit code.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.Terminal;

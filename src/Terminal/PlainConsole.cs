@@ -1,5 +1,4 @@
 using System.Text;
-using OvirtSpm.Contracts;
 using Spectre.Console;
 
 namespace OvirtSpm.Terminal;

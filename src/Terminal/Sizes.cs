@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Sizes;
 

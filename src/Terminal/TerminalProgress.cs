@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using Spectre.Console;
 
 namespace OvirtSpm.Terminal;

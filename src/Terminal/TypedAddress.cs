@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Terminal;
 
 /// <summary>Where a node is, as people type it: <c>http://host1:7400</c>, <c>host1:7400</c>, <c>host1</c>.</summary>

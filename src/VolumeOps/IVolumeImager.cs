@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>The image below, as a header names it.</summary>

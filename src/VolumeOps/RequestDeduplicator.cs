@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Journal;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>S5, R24: a request that is asked again is not done again. Its caller learns what became of it, from this SPM or the next.</summary>

@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.VolumeOps;
 

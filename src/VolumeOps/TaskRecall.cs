@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Journal;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>R24: what the journal knows of work that a former SPM was asked for, as a task.</summary>

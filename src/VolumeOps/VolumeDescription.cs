@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>A volume as people and programs are told of it.</summary>

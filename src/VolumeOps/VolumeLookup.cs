@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps;
 
 static class VolumeLookup

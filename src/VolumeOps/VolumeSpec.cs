@@ -1,9 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Formats;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.VolumeOps;

@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>Limits that a pool's volumes are close to, and merges that have not ended.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Sizes;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>How far long work is, for people: a line now and then, none for work that is done at once.</summary>

@@ -1,8 +1,6 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Api.Client;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Client;
 
 /// <summary>Asks the SPM over HTTP; connections are kept, so that an extend costs no handshake.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Client;
 
 /// <summary>How a host asks the SPM. HTTP is one way; another passes the same contract test.</summary>

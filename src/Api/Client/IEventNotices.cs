@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Client;
 
 /// <summary>How a host tells the SPM what happened there. At most once: an event that is lost costs a line of the history.</summary>

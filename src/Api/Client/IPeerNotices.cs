@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Client;
 
 /// <summary>How hosts tell each other that it is worth looking at the lease now.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Api.Client;
 

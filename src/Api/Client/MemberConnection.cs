@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Api.Client;
 

@@ -1,7 +1,5 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Client;
 

@@ -3,8 +3,6 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 using Polly;
 using Polly.Retry;
 

@@ -2,8 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Api.Client;

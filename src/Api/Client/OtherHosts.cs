@@ -1,4 +1,3 @@
-using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
 
 namespace OvirtSpm.Api.Client;

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Api.Client;
 
 /// <summary>A volume of another domain as a disk that is read: a download from its SPM, of one moment.</summary>

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Api.Client;
 

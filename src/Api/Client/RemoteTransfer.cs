@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Api.Client;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Client;
 
 /// <summary>Nodes as somebody asks them who may have a token: without one as ever, with one over HTTPS.</summary>

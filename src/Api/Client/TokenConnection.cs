@@ -4,8 +4,6 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Client;
 

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Http;
 

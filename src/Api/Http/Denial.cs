@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Http;
 

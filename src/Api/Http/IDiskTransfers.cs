@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>Disks that are sent to the SPM, or read from it, over HTTP.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>Work on the running guests of one node.</summary>

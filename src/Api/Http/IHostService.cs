@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>Verbs about hosts: who should be SPM, who should not, who is dead.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>What a node answers for itself, beside requests to its pool.</summary>

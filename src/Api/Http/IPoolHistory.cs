@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>Told what happens to the pool. Nothing is recovered from it.</summary>

@@ -1,5 +1,4 @@
 using System.Net.Security;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Http;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>Long work of the SPM: begun, looked at, cancelled.</summary>

@@ -1,7 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Api.Http;
 

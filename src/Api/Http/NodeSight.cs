@@ -1,5 +1,4 @@
 using OvirtSpm.Api.Web;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Http;
 

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Api.Http;

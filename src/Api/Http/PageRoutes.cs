@@ -2,7 +2,6 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using OvirtSpm.Api.Web;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Http;
 

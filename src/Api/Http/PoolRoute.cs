@@ -1,5 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Http;
 

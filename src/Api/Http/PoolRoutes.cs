@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using OvirtSpm.Contracts;
 using static System.Net.Http.HttpMethod;
 
 namespace OvirtSpm.Api.Http;

@@ -3,8 +3,6 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Api.Http;
 

@@ -1,6 +1,4 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Journal;
 using OvirtSpm.VolumeOps.Terms;
 

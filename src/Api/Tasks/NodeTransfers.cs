@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Sizes;
-using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Api.Tasks;

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Tasks;
 
 /// <summary>The long work of this node: what runs, and what the last of it came to.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Tasks;
 
 /// <summary>How far one piece of work is. Pure: each step gives the next status; what has ended stays as it is.</summary>

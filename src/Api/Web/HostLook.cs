@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Web;
 
 /// <summary>What only the host itself knows.</summary>

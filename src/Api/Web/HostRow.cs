@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Web;
 
 /// <param name="Since">Whole seconds since its lease was seen to be renewed; null while that is as it should be.</param>

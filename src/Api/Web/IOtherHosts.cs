@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Web;
 
 /// <summary>Asks the other hosts of the pool for themselves, not for whoever looks at the page: one question serves all who look.</summary>

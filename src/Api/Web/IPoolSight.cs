@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Web;
 
 /// <summary>The pool as the page's node sees it.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Web;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Web;
 

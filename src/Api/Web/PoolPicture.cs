@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Web;
 
 /// <summary>Joins what the hosts say to rows of the page.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Api.Web;
 
 /// <summary>A volume as the page needs it: there are thousands, so the usual is left out. Sizes are bytes.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-
 namespace OvirtSpm.Coordination.Grants;
 
 /// <summary>Gives and takes back what people on other machines may do: the SPM's work, one change at a time.</summary>

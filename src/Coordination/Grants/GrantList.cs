@@ -1,6 +1,4 @@
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Coordination.Grants;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>May a person say of this host that it is dead?</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>What ends a term that does not end by itself: the process is killed, the machine is reset, the lease is not renewed.</summary>

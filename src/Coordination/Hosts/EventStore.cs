@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Coordination.Hosts;

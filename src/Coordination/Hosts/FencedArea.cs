@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>A special volume as the SPM writes it: the fence is asked directly before every write.</summary>

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.Hosts;

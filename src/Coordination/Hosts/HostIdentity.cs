@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Coordination.Hosts;
 

@@ -1,6 +1,4 @@
 using System.Buffers;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Coordination.Hosts;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>Refuses what would pull a domain from under its hosts.</summary>

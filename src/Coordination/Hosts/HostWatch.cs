@@ -1,4 +1,3 @@
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.Hosts;

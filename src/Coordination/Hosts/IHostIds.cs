@@ -1,5 +1,3 @@
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>Where hosts show that they live: of a pool of ours, or of a domain that only oVirt leads.</summary>

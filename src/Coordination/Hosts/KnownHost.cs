@@ -1,7 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Coordination.Hosts;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>The member records on the LUN: each host writes its own while it holds its host id, everybody reads them.</summary>

@@ -1,8 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
 

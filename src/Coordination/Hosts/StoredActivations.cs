@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.SpmVolume;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>Reads any host's activation map.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;

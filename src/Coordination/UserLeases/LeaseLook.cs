@@ -1,4 +1,3 @@
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Coordination.UserLeases;
 
 /// <summary>Names of leases, as users may give them.</summary>

@@ -1,8 +1,6 @@
 using System.Net.Sockets;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.DataPath.Nbd.Client;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Guests.Backups;
 

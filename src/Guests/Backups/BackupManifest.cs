@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Linux.Processes;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Guests.Backups;
 
 /// <summary>Finds the files of one disk in the backups that a person names, and proves that each continues the one before.</summary>

@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Guests.Backups;
 

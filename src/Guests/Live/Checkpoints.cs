@@ -1,5 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Monitor.Orders;
 
 namespace OvirtSpm.Guests.Live;
 

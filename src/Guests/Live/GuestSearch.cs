@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Monitor.Guests;
-using OvirtSpm.Monitor.Qmp;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Finds the QEMU that a request means, and the one that a task has to settle with.</summary>

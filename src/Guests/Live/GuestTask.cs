@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>One piece of work on a running guest. One flow changes it; anybody may read it, and ask for its end.</summary>

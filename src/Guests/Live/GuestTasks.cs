@@ -1,12 +1,6 @@
 using System.Security.Cryptography;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Hooks;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live;
 

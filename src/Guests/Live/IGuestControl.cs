@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Monitor.Orders;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Who changes a guest's chains: this node over QMP, or the manager that made them.</summary>

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Port: the volumes of a pool one by one, as work on a running guest needs them.</summary>

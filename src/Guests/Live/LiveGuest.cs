@@ -1,9 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Guests;
-using OvirtSpm.Monitor.Orders;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live;
 

@@ -1,11 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Monitor.Qmp;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>On a host's own disk a volume is resized below its guest; QEMU has to be told.</summary>

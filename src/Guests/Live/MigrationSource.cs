@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>G4, at the host that a guest leaves.</summary>

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Guests.Live;
 

@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Monitor.Orders;
-using OvirtSpm.Monitor.Qmp;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Changes the chains of a guest that has no manager which knows them.</summary>

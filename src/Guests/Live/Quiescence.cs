@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Freezes a guest's file systems for one moment, and thaws them whatever happens.</summary>

@@ -1,7 +1,5 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Guests.Live;
 

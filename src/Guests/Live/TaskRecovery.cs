@@ -1,10 +1,6 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Live.Flows;
 using OvirtSpm.Monitor.Watermark;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live;
 

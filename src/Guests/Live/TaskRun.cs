@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Live.Flows;
-using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live;
 

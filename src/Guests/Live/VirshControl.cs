@@ -1,8 +1,5 @@
 using System.Xml.Linq;
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Linux.Processes;
-using OvirtSpm.Monitor.Orders;
 
 namespace OvirtSpm.Guests.Live;
 

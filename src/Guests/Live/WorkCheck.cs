@@ -1,8 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live;
 

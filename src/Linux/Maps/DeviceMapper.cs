@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Linux.Maps;

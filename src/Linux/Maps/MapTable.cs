@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Linux.Maps;

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Linux.Processes;

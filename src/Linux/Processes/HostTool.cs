@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Linux.Processes;
 
 /// <summary>Programs of the host that change its disks. They are brought to their end, whatever becomes of this one.</summary>

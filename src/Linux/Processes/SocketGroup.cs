@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Linux.Processes;
 
 /// <summary>A group of this host whose members may open sockets of the node.</summary>

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.Linux.Watchdogs;

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.Linux.Watchdogs;

@@ -1,8 +1,5 @@
 using System.Net.Security;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Grants;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.VolumeOps.Terms;

@@ -1,8 +1,4 @@
 using System.Runtime.CompilerServices;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Node.Auth;
 

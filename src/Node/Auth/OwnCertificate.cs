@@ -1,8 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Auth;
 

@@ -1,9 +1,5 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Node.Auth;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Node.Events;

@@ -1,8 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Serialization;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Node.Events;
 

@@ -1,6 +1,4 @@
 using Akka.Persistence;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Node.Events;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Node.Events;
 
 /// <summary>The newest events, in memory: whoever follows the history of an SPM costs its LUN nothing.</summary>

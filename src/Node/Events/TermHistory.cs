@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Node.Events;
 

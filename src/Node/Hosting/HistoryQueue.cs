@@ -1,7 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.Events;
 
 namespace OvirtSpm.Node.Hosting;

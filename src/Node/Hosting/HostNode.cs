@@ -1,12 +1,6 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.Leases;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Roles;
 using OvirtSpm.VolumeOps;

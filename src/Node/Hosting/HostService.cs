@@ -1,8 +1,3 @@
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 using OvirtSpm.Node.Roles;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.VolumeOps.Terms;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 using OvirtSpm.Node.Roles;
 

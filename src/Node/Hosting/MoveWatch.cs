@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>R23: ends the renewals of a node when somebody moves the special volumes, with pvmove for example.</summary>

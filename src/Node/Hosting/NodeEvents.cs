@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>A node's answers about the pool's history: from memory while it is SPM, else from the LUN.</summary>

@@ -1,11 +1,5 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Hooks;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
 using OvirtSpm.VolumeOps;

@@ -1,9 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Node.Hosting;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>Tells the history of hosts that died, and that are back, as the SPM sees them.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Node.Kinds;
 
 /// <summary>The location of a domain, as the user specified it.</summary>

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Node.Kinds;

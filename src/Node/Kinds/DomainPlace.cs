@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Node.Kinds;

@@ -1,7 +1,5 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.Node.Startup;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Kinds;
 

@@ -1,7 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Hosting;

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.LeaseService;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Node.LeaseService;

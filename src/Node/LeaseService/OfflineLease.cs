@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 using OvirtSpm.Node.Offline;
 

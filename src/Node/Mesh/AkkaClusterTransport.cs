@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Node.Mesh;
 
 /// <summary>Asks hosts by message; one that takes none, or cannot be reached that way, is asked over HTTP. Repeats are harmless.</summary>

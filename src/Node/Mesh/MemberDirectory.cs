@@ -1,8 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Mesh;

@@ -1,5 +1,4 @@
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Node.Mesh;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Mesh;
 

@@ -1,6 +1,4 @@
 using Akka.Actor;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Mesh;
 

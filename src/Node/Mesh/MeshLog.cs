@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Mesh;
 

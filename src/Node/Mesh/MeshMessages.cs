@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Node.Mesh;
 
 /// <param name="Hops">How many hosts sent it on.</param>

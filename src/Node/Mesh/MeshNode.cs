@@ -1,6 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Mesh;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Mesh;

@@ -1,6 +1,5 @@
 using System.Net;
 using Akka.Configuration;
-using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Node.Mesh;
 

@@ -4,8 +4,6 @@ using Akka.Cluster;
 using Akka.Remote.Transport.DotNetty;
 using Akka.Serialization;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Node.Mesh;
 

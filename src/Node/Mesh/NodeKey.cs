@@ -1,7 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Mesh;

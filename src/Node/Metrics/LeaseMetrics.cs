@@ -1,6 +1,3 @@
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Node.Metrics;
 
 /// <summary>What the renewal loop does, as metrics.</summary>

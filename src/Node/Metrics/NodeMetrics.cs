@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Metrics;
 

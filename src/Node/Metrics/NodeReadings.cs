@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Node.Metrics;
 
 /// <summary>What a node can say about itself at the moment somebody looks; each gauge is taken from one of these.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Sizes;

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.VolumeOps.Hooks;
 using OvirtSpm.VolumeOps.Images;

@@ -1,5 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Node.Offline;

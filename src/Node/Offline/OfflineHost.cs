@@ -1,6 +1,3 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-
 namespace OvirtSpm.Node.Offline;
 
 /// <summary>A host of the pool that holds a host id for one verb, and nothing else.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-
 namespace OvirtSpm.Node.Offline;
 
 /// <summary>One of the two domains of a move.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Devices;
 

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Offline;

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-
 namespace OvirtSpm.Node.Roles;
 
 /// <summary>How long a host leaves a lease that it could take to others. Pure.</summary>

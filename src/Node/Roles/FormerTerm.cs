@@ -1,5 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Roles;

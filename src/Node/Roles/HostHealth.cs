@@ -1,6 +1,3 @@
-using OvirtSpm.Leases;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Node.Roles;
 
 /// <summary>Is this host fit to be SPM: do its renewals and its commits come back in reasonable time?</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Node.Roles;
 
 /// <summary>What carries messages between hosts, for as long as a node runs.</summary>

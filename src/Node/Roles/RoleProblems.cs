@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Roles;
 

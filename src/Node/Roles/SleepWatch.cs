@@ -1,6 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Node.Roles;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Roles;

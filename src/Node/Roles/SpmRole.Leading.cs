@@ -1,9 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 using OvirtSpm.VolumeOps.Terms;
 

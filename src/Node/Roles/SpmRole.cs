@@ -1,9 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
 using OvirtSpm.VolumeOps.Terms;

@@ -1,4 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Roles;

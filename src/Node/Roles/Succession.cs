@@ -1,9 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases.HostId;
-
 namespace OvirtSpm.Node.Roles;
 
 /// <summary>Who should be SPM next, and telling it so. Advice: the lease on the LUN decides.</summary>

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Setup;

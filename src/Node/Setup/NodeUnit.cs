@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Setup;

@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.Node.Setup;

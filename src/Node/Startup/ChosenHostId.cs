@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Startup;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;

@@ -1,13 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.Leases;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 
 namespace OvirtSpm.Node.Startup;

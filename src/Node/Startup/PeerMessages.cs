@@ -1,10 +1,5 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Node.Mesh;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.Node.Roles;

@@ -1,10 +1,4 @@
 using System.Net;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Kinds;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Node.Startup;

@@ -1,5 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Leases.Resource;
 using OvirtSpm.LvmMetadata;

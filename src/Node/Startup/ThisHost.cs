@@ -1,9 +1,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Reflection;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.VolumeOps.Hooks;

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Node.Startup;
 

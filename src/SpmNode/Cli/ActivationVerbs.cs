@@ -1,8 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Node.Offline;

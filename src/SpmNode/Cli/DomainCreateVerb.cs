@@ -1,6 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Node.Kinds;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,9 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Node.Kinds;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,7 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using OvirtSpm.Contracts;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Cli;

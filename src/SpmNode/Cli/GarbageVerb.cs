@@ -1,6 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

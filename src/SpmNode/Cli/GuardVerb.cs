@@ -1,7 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
-using OvirtSpm.Node.Kinds;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

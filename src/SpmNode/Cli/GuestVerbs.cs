@@ -1,9 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,11 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
-using OvirtSpm.Node.Kinds;
-using OvirtSpm.Terminal;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;

@@ -1,13 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.UserLeases;
 using OvirtSpm.Linux;
-using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.LeaseService;
-using OvirtSpm.Node.Startup;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

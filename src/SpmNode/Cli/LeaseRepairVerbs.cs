@@ -1,10 +1,7 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.UserLeases;
 using OvirtSpm.Node.LeaseService;
-using OvirtSpm.Node.Startup;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

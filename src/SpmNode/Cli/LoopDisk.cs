@@ -1,7 +1,4 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Setup;
-using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
 using static OvirtSpm.Contracts.Finding;
 

@@ -1,8 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Settings;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,8 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,10 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Node.Startup;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary>What this host's node says of itself and of the others.</summary>

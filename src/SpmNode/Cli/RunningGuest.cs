@@ -1,9 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

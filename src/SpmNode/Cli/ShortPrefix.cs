@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Cli;
 

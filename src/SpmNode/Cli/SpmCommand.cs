@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Runtime.InteropServices;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Terminal;
 using OvirtSpm.Tools.Commands;
 
 namespace OvirtSpm.SpmNode.Cli;

@@ -1,12 +1,8 @@
 using System.CommandLine;
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Terminal;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;

@@ -1,7 +1,5 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Composition;
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Composition;
 

@@ -3,13 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Metrics;
-using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.Composition;
 

@@ -1,10 +1,7 @@
 using System.CommandLine;
 using Microsoft.Extensions.Configuration;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Node.Setup;
-using OvirtSpm.Node.Startup;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.SpmNode.Settings;
 

@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
-using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.Settings;
 

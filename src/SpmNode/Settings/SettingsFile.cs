@@ -1,7 +1,5 @@
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
-using OvirtSpm.Contracts;
-using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.Settings;
 

@@ -1,11 +1,8 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Block.Commands;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Kernel;
-using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Storage.Block;
 

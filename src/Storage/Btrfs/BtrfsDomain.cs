@@ -1,8 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
-using OvirtSpm.Storage.Local;
-using OvirtSpm.Storage.Local.Kernel;
 
 namespace OvirtSpm.Storage.Btrfs;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.Btrfs;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Storage.Local;
-using OvirtSpm.Storage.Local.Kernel;
-
 namespace OvirtSpm.Storage.Btrfs;
 
 /// <summary>A subvolume that nobody sees yet.</summary>

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Local.Hosting;
 

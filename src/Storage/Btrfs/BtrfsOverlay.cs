@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
-using OvirtSpm.Storage.Local;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Btrfs;

@@ -1,4 +1,3 @@
-using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Hosting;
 
 namespace OvirtSpm.Storage.Btrfs;

@@ -1,5 +1,3 @@
-using OvirtSpm.Storage.Local;
-
 namespace OvirtSpm.Storage.Btrfs;
 
 /// <summary>What lies in the directory of a domain on btrfs.</summary>

@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
-using OvirtSpm.Storage.Local;
-using OvirtSpm.Storage.Local.Kernel;
 
 namespace OvirtSpm.Storage.Btrfs;
 

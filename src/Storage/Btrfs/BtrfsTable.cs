@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
-using OvirtSpm.Storage.Local;
-using OvirtSpm.Storage.Local.Kernel;
 
 namespace OvirtSpm.Storage.Btrfs;
 

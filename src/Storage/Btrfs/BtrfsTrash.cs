@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Storage.Btrfs;
 
 /// <summary>Deletes what was removed, while all else goes on. What is left when the process ends is deleted by the next owner.</summary>

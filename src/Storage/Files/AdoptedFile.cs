@@ -1,9 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Files;
 

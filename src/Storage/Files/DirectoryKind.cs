@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Startup;

@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Files;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Files;

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Single volumes that come, go and change their use below a running guest.</summary>

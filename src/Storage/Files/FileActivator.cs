@@ -1,10 +1,5 @@
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases.HostId;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,13 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Files;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Leases;
-using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,10 +1,4 @@
 using System.Text;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Files;

@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Writes what a new volume begins with into its file, which nobody else knows yet.</summary>

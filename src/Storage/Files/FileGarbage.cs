@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Files that nobody needs, or that look so.</summary>

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Makes the disk of a raw volume larger, while no guest uses it: the file, then what is said of it.</summary>

@@ -1,10 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>A pool on files that a volume comes to.</summary>

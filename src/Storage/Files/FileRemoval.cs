@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Deletes a volume: one rename into the workshop takes it away (F1), then its files go.</summary>

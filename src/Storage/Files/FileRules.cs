@@ -1,4 +1,3 @@
-using OvirtSpm.Formats.Journal;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Files;

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>The files of volumes as whoever serves or changes images wants them: each is one segment of a device of its own, open while it is worked on.</summary>

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Who may take the last of a file system, and how much may be promised altogether.</summary>

@@ -1,8 +1,5 @@
 using System.Text;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Files;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,18 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Grants;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Leases;
-using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
-using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.VolumeOps.Recovery;
-using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,8 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Files;
 

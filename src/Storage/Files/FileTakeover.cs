@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.VolumeOps.Terms;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Takes a pool on files over.</summary>

@@ -1,11 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,10 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Files;
 

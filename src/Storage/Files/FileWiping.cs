@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Overwrites the file of a deleted volume with zeros before its space is free.</summary>

@@ -1,13 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases.HostId;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Files;
 

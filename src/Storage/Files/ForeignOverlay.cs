@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Finds an <see cref="ExternalSnapshot"/> of a volume in a directory.</summary>

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Port: the directory of a domain on this host. Paths are below it, with '/'; no link is followed.</summary>

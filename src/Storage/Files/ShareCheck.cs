@@ -1,12 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.VolumeOps;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>A domain on files as people and programs are told of it. Reads only.</summary>

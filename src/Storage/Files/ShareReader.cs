@@ -1,10 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Grants;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>A file that is given up when the file system is full: taking the pool over and deleting a volume need a few blocks.</summary>

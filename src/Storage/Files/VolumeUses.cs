@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Storage.Files;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Files;
 using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Files;

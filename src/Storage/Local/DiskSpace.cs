@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>Port: opens what a store names as the place of a disk, past the page cache.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>Port: a place on this host whose volumes share blocks.</summary>

@@ -1,12 +1,7 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local;
 

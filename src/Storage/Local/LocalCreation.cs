@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local;
 

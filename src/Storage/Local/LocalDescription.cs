@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Local;
 

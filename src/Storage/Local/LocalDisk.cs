@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Disks;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps;
-
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>Answers what only reads, whoever owns the store.</summary>

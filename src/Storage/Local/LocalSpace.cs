@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>Who may take the last of a store, and how much may be promised altogether.</summary>

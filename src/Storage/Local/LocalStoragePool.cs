@@ -1,12 +1,7 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Local;

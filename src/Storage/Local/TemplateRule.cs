@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>What is done with a template is done to all that will be made from it: only what leaves it as it is is allowed.</summary>

@@ -1,9 +1,6 @@
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Storage.LvmThin;

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
-
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>lvm2's own commands: they change the group and the kernel's pool together, and the host's administrator uses them, too.</summary>

@@ -1,8 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Local.Hosting;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.LvmThin;
 

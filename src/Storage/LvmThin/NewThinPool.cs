@@ -1,5 +1,3 @@
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>How a new pool begins: a tenth of what it may become.</summary>

@@ -1,10 +1,8 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Storage.Local.Hosting;
 using OvirtSpm.Storage.Local.Sources.Cache;
-using OvirtSpm.Storage.Local.Templates;
 using OvirtSpm.Storage.LvmThin.Linked;
 
 namespace OvirtSpm.Storage.LvmThin;

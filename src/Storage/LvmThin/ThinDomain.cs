@@ -1,12 +1,6 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Kernel;
-using OvirtSpm.Storage.Local.Templates;
 
 namespace OvirtSpm.Storage.LvmThin;
 

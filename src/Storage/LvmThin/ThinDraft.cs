@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Storage.Local;
-
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>A logical volume that nobody sees yet.</summary>

@@ -1,9 +1,6 @@
 using System.Globalization;
 using System.Xml;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Kernel;
 
 namespace OvirtSpm.Storage.LvmThin;

@@ -1,8 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.LvmThin;
 

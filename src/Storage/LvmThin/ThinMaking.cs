@@ -1,7 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.LvmThin;
 

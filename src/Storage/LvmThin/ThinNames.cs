@@ -1,6 +1,4 @@
 using System.Text.RegularExpressions;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.LvmThin;
 

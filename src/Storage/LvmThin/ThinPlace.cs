@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Node.Kinds;
-using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Hosting;
 using OvirtSpm.Terminal;
 

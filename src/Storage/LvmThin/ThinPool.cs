@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.LvmThin;

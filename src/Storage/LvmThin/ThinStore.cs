@@ -1,9 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Maps;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Kernel;
-using OvirtSpm.Storage.Local.Templates;
 using OvirtSpm.Storage.LvmThin.Linked;
 
 namespace OvirtSpm.Storage.LvmThin;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.LvmThin;
 

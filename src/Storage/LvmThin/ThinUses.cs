@@ -1,5 +1,3 @@
-using OvirtSpm.Storage.Local;
-
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>Which volumes programs of this host were given. A restart of the host ends that, as it ends the programs.</summary>

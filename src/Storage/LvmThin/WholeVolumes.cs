@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.LvmThin;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Tools.Demo;
-
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>A pool for nodes that are measured: a sparse file, T = 1 s unless given, no watchdog.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Tools.Demo;
-
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>The lease of an SPM whose guests write as fast as they can: every other one large pieces, the rest small ones.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Tools.Demo;
-
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>A volume that a real node serves, beside a file without a server and behind other NBD servers, on one file system.</summary>

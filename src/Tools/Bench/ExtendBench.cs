@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Journal;

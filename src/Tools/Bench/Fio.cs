@@ -1,6 +1,4 @@
 using System.Text.Json;
-using OvirtSpm.Contracts;
-using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Tools.Bench;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Tools.Demo;
-
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>Extends driven by the write thresholds of real QEMUs, on one node.</summary>

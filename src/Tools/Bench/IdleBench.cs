@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Tools.Bench;
 

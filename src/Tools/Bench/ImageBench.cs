@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Tools.Bench;
 

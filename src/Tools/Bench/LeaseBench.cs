@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.OnDisk;

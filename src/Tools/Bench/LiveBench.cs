@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
-using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Tools.Bench;
 

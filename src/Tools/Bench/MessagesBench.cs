@@ -7,9 +7,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Mesh;
-using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Tools.Bench;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Tools.Bench;
 

@@ -1,10 +1,8 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Kernel;
-using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Tools.Bench;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
-
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>Stock lvm2 confined to one loop device.</summary>

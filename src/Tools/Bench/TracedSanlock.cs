@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Tools.Bench;
 

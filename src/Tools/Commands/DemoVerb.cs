@@ -1,6 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Terminal;
-using OvirtSpm.Tools.Demo;
 using OvirtSpm.Tools.Demo.Machines;
 
 namespace OvirtSpm.Tools.Commands;

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Terminal;
 using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Tools.Commands;

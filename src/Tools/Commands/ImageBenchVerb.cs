@@ -1,7 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Terminal;
 using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Tools.Commands;

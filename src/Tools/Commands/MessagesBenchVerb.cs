@@ -1,6 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
-using OvirtSpm.Terminal;
 using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Tools.Commands;

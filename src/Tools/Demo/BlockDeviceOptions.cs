@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>QEMU's <c>key=value,key=value</c> block options; a comma inside a value is written twice.</summary>

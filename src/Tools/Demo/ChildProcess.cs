@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Tools.Demo;
 

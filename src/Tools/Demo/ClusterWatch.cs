@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Tools.Demo;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>What there is to see of a run: rows of text for a table or for lines.</summary>

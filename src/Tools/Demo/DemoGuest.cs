@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Tools.Demo;

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>What the user asked of the demo.</summary>

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
 using OvirtSpm.Monitor.Qmp;
 

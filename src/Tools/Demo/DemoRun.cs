@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Terminal;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>The verb's frame: what earlier runs left is removed, the show runs, the summary is printed.</summary>

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.Tools.Demo;

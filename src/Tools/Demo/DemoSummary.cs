@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Tools.Demo;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>The extends that the nodes report, each with the span of time in which it must have happened.</summary>

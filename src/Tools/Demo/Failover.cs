@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>Kills the SPM as a power cut would and measures until another one has a durable commit.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Linux.Processes;
-
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>Finds what a killed run left behind and removes exactly that.</summary>

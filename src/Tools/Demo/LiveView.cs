@@ -1,4 +1,3 @@
-using OvirtSpm.Terminal;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

@@ -1,6 +1,4 @@
 using System.Security.Cryptography;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Tools.Demo;
 

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.VolumeOps.Devices;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Devices;
 
 /// <summary>Where the bytes of volumes are, for whoever serves or changes them.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Hooks;
 
 /// <summary>What hooks are told that happens. Programs of other people compare these words: they keep their meaning for ever.</summary>

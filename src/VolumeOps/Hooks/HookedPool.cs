@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.VolumeOps.Hooks;

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Hooks;
 
 /// <summary>Port: programs of this host that are told of changes, for example to keep a copy elsewhere.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Journal;
-
 namespace OvirtSpm.VolumeOps.Hooks;
 
 /// <summary>Tells hooks of the changes of one pool, before and after. No lease and no lock is held meanwhile: a hook may ask the pool itself.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Hooks;
 
 /// <summary>Which requests hooks were told of: each is told once, however often it is sent.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>A chain on its way to another domain: kept as it is, and read piece by piece, until that domain's SPM has it whole, or goes silent.</summary>

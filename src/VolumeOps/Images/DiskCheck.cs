@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Whether a guest of this host could have a volume: asked before one is stopped elsewhere. Writes nothing.</summary>

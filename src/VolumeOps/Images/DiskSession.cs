@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>A disk that is open for somebody's requests until they are through, are cancelled, or go silent for <paramref name="idleLimit"/>.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Whether a guest may be given a volume.</summary>

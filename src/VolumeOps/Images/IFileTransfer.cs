@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>What brings disks into a pool and out of it: through a node, or straight on the LUN.</summary>

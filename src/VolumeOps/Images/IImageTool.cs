@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.VolumeOps.Images;
 

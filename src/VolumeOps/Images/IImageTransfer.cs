@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Port: contents that come into the pool or leave it. As for <see cref="IImageTool"/>, no name inside an image is followed.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Port: the pool that a volume leaves, as its SPM of now sees it.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Port: what an image reads as, byte for byte, whatever its format.</summary>

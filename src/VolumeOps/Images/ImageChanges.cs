@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.VolumeOps.Images;

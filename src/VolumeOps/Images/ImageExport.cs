@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>What a volume reads as, its whole chain, while nobody writes it: taken out, or only measured.</summary>

@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.VolumeOps.Images;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>What is said of a volume in its slot and changes nothing of its content: one write, which happens or not.</summary>

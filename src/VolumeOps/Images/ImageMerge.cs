@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Writes what a volume holds into its parent and takes the volume out of the chain, while no guest uses any of it.</summary>

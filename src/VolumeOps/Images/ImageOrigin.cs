@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Writes what another domain's volume holds into these extents, and proves that it is there.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Gives back the extents behind the last used cluster of a thin volume.</summary>

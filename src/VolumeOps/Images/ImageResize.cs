@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.VolumeOps.Images;
 

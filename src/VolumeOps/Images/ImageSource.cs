@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>A disk image outside the pool that a volume is to be filled from: a whole disk, of the format that was declared.</summary>

@@ -1,10 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.VolumeOps.Images;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>A volume as the domain that it leaves describes it to the one that it goes to.</summary>

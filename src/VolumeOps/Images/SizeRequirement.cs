@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>What a disk needs as a volume, by oVirt's rules for block storage.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Sizes;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>A disk that comes in piece by piece, in any order; finished by whoever sends it, once every announced byte has come.</summary>

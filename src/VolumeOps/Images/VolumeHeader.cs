@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Which volumes this SPM is working on: each for one piece of work, or for several that only need it to stay.</summary>

@@ -1,6 +1,4 @@
 using System.Runtime.ExceptionServices;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;

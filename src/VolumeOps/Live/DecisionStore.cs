@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.VolumeOps.Live;

@@ -1,7 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.VolumeOps.Live;
 

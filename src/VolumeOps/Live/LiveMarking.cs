@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.VolumeOps.Live;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.VolumeOps.Live;
 
 /// <summary>G1: what follows from a mark, for the SPM and for hosts alike.</summary>

@@ -1,9 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.VolumeOps.Live;
 

@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.VolumeOps.Live;
 

@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.VolumeOps.Live;
 

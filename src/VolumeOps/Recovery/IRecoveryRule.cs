@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Journal;
-
 namespace OvirtSpm.VolumeOps.Recovery;
 
 /// <summary>How one kind of operation that nobody attends to any more is brought to its end.</summary>

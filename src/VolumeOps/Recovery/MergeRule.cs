@@ -1,6 +1,3 @@
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.VolumeOps.Recovery;
 
 /// <summary>A merge goes on once its parent was made ILLEGAL: until then nothing had begun that anybody could see.</summary>

@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.VolumeOps.Recovery;
 

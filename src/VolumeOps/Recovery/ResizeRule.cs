@@ -1,6 +1,3 @@
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.VolumeOps.Recovery;
 
 /// <summary>A resize goes on: the header may be larger already, and is never made smaller.</summary>

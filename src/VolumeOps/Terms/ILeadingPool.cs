@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.VolumeOps.Terms;
 

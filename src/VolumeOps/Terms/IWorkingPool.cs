@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.VolumeOps.Terms;
 
 /// <summary>A pool with the work that takes as long as the contents of disks do.</summary>

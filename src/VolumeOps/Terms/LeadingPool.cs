@@ -1,15 +1,7 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Grants;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
-using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.VolumeOps.Terms;

@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Monitor.Orders;
-using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Offers one moment of a guest's disks on QEMU's NBD server. Before the guest overwrites a block, QEMU copies it to a scratch volume.</summary>

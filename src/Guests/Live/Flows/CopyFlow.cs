@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Orders;
-using OvirtSpm.Monitor.Qmp;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Work in which a block job copies a disk, and the guest then goes on with the copy.</summary>

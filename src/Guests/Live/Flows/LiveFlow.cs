@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <param name="Marked">The task's volumes; none before the SPM has begun, and after it has ended.</param>

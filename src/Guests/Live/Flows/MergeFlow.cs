@@ -1,10 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Orders;
-using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Images;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Makes one volume of two: the upper is committed into the lower, or the lower is pulled into the upper.</summary>

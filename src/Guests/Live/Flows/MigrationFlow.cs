@@ -1,8 +1,3 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>G4, at the host that a guest comes to: waits for the migration, has the other host deactivate the disks, and only then writes them.</summary>

@@ -1,10 +1,4 @@
-using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Orders;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Guests.Live.Flows;
 

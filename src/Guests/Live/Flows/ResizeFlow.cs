@@ -1,9 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Monitor.Qmp;
-using OvirtSpm.VolumeOps.Images;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Makes a thin disk larger: its slot, then what this host lets it grow to, then its image. QEMU tells the guest.</summary>

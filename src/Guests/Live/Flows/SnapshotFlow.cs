@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath.Disks;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Lays an empty volume on each disk. The verdict falls just before QEMU switches: until then such a volume reads like its parent.</summary>

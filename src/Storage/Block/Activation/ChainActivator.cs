@@ -1,10 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
-using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Activation;

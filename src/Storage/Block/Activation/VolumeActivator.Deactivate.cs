@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.SpmVolume;
-
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>Ends the use of a volume on this host.</summary>

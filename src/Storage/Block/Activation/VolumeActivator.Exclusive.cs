@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>Volumes that are active only while their lease is held.</summary>

@@ -1,12 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Storage.Block.Activation.Mapped;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Activation;
 

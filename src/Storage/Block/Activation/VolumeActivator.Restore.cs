@@ -1,10 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
-
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>What the machine had active before its node ended, or before a device of it was away.</summary>

@@ -1,13 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>Changes what this host may do with a volume that a guest has open.</summary>

@@ -1,18 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Activation;
 

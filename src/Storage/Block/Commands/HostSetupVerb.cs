@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Setup;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Setup;
 using OvirtSpm.Storage.Block.Setup;

@@ -1,10 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.Contracts;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Terminal;

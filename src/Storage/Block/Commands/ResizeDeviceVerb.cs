@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Storage.Block.Kernel;

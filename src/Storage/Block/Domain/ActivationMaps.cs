@@ -1,9 +1,5 @@
 using System.Buffers;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

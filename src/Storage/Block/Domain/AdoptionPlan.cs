@@ -1,10 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Storage.Block.Domain;

@@ -1,6 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

@@ -1,9 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

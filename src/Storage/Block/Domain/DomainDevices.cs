@@ -1,9 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Edit;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

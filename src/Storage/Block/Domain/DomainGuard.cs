@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>A system id of ours in the volume group: stock lvm2 then takes the group for another machine's, whichever host it runs on.</summary>

@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

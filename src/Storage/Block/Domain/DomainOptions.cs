@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Domain;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>What a new domain is to be.</summary>

@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

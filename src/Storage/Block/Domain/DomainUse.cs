@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>Refuses what would pull a domain from under those who use it.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>All metadata of a domain lie on its first device; the others' areas are ignored, as oVirt has it.</summary>

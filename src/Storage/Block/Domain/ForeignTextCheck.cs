@@ -1,7 +1,3 @@
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>R22: may a text that another program wrote be gone on with? Every acknowledged extent is still there, and every slot is still its volume's.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>Finds a domain's other devices among the paths this host was given.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.VolumeOps.Devices;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>One shared LUN, opened once. Lanes keep a queue of guest data from delaying a lease or a commit.</summary>

@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

@@ -1,10 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Leases;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

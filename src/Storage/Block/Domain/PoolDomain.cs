@@ -1,13 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.VolumeOps.Devices;
 using RecordError = OvirtSpm.Formats.RecordError;
 
 namespace OvirtSpm.Storage.Block.Domain;

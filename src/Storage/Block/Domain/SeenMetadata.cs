@@ -1,6 +1,3 @@
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>What this process knows of the metadata, whoever wrote it: for judging what is on the disk later.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.SpmVolume;
-
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>This host's activation-map entry for a slot while the SPM itself writes into the volume's extents.</summary>

@@ -1,8 +1,5 @@
 using System.Buffers;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Leases;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

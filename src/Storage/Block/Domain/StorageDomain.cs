@@ -1,12 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Storage.Block.Domain;
 

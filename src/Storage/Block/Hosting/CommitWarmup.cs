@@ -1,9 +1,4 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.Linux.Processes;

@@ -1,17 +1,10 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Domain;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Storage.Block.Setup;
-using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Terminal;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 

@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Storage.Block.Activation;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 

@@ -1,19 +1,9 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.Leases;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Storage.Block.Activation;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Domain.Paths;
-using OvirtSpm.Storage.Block.Spm;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Terms;
 

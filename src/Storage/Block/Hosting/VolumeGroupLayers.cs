@@ -1,10 +1,6 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Storage.Block.Activation;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Hosting;

@@ -1,8 +1,4 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Maps;
@@ -13,10 +9,8 @@ using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
 using OvirtSpm.Storage.Block.Activation;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Domain.Paths;
 using OvirtSpm.Storage.Block.Kernel;
-using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Hosting;

@@ -1,12 +1,7 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.DataPath;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Storage.Block.Activation;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 

@@ -1,9 +1,5 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Linux;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 

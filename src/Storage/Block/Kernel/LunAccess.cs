@@ -1,10 +1,7 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Setup;
-using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 

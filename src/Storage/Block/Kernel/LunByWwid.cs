@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Block.Kernel;

@@ -1,7 +1,5 @@
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Offline;
 

@@ -1,14 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Offline;
 

@@ -1,12 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Offline;
 

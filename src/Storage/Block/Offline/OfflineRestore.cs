@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Offline;
 

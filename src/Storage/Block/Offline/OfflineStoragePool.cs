@@ -1,11 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Offline;

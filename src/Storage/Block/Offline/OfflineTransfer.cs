@@ -1,10 +1,6 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Offline;
 

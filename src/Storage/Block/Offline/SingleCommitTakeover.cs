@@ -1,10 +1,3 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
-
 namespace OvirtSpm.Storage.Block.Offline;
 
 /// <summary>A takeover that is one commit and no term: for verbs that change what the journal itself rests on.</summary>

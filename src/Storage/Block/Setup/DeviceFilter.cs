@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Storage.Block.Setup;
 

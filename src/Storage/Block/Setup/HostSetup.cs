@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.Storage.Block.Setup;

@@ -1,9 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
 using OvirtSpm.LvmMetadata;
-using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;

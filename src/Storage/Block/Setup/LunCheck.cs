@@ -1,8 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Domain.Paths;
 using OvirtSpm.Storage.Block.Kernel;
 using static OvirtSpm.Contracts.Finding;

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Block.Setup;

@@ -1,12 +1,7 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Setup;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;

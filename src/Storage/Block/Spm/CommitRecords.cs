@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

@@ -1,8 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Storage.Block.Spm.Terms;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

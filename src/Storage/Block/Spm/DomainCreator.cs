@@ -1,13 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Leases;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
-
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Makes a storage domain on an empty LUN: the volume group, its special volumes, the leases, our volume <c>spm</c>.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm;

@@ -1,10 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
-
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Turns the guard against stock lvm2 on or off: one commit, in which every volume changes its words.</summary>

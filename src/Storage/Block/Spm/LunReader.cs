@@ -1,14 +1,6 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Grants;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm.Garbage;
-using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Spm;

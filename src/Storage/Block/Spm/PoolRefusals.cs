@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>What did not happen in the pool, in words.</summary>

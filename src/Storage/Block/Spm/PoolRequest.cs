@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Edit;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

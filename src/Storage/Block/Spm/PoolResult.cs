@@ -1,6 +1,3 @@
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>How one request ended. Exactly one of these kinds.</summary>

@@ -1,11 +1,4 @@
 using System.Threading.Channels;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

@@ -1,11 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
-
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Who gets the last extents, and how much may be promised altogether. The rules are tags of the group: one truth for every SPM.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm;

@@ -1,18 +1,6 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Leases;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm.Images;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

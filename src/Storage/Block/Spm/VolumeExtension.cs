@@ -1,15 +1,5 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

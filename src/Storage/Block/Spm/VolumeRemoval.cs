@@ -1,11 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm;

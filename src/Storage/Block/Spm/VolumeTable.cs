@@ -1,9 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Leases;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Spm;
 

@@ -1,15 +1,10 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Files;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Kinds;
-using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Storage.Files.Kernel;
 using OvirtSpm.Storage.Files.Offline;
 using OvirtSpm.Terminal;
 using OvirtSpm.VolumeOps.Hooks;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 

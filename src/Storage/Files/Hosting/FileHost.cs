@@ -1,17 +1,9 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.Leases;
 using OvirtSpm.Node.Hosting;
-using OvirtSpm.VolumeOps;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 

@@ -1,8 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 

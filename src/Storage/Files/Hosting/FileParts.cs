@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
 using OvirtSpm.Linux;
 using OvirtSpm.Monitor;
@@ -9,7 +5,6 @@ using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Watermark;
 

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Files.Kernel;

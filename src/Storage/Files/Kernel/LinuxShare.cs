@@ -1,11 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Files.Kernel;
 

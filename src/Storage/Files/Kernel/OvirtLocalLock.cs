@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Storage.Files.Kernel;
 
 /// <summary>oVirt keeps no leases in a domain on a local disk: its SPM holds the file <c>ids</c> with flock, alone. Whoever leads the domain here shares that lock.</summary>

@@ -1,8 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Node.Offline;
-using OvirtSpm.VolumeOps.Images;
-using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Files.Offline;
 

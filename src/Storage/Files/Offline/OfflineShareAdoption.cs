@@ -1,12 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Leases;
-using OvirtSpm.Node.Offline;
-
 namespace OvirtSpm.Storage.Files.Offline;
 
 /// <summary>Makes a domain on files that oVirt wrote one that we may lead: files of ours beside its own, under the SPM lease.</summary>

@@ -1,10 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Leases;
-using OvirtSpm.Node.Offline;
-using OvirtSpm.VolumeOps.Live;
-
 namespace OvirtSpm.Storage.Files.Offline;
 
 /// <summary>Gives a domain on files back to oVirt: our files go, everything else stays as it is.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Node.Offline;
-
 namespace OvirtSpm.Storage.Files.Offline;
 
 /// <summary>Removes a domain on files. Refused while a host or a program uses it.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-
 namespace OvirtSpm.Storage.Files.Offline;
 
 /// <summary>F1 for what is no change of a volume: files of ours come and go by renames into and out of the folder of this epoch, which the next SPM removes.</summary>

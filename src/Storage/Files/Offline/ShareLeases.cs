@@ -1,12 +1,6 @@
 using System.Buffers.Binary;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Xleases;
-using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
-using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Storage.Files.Offline;
 

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Files;
-using OvirtSpm.Formats.Volume;
-
 namespace OvirtSpm.Storage.Files.Offline;
 
 /// <summary>Refuses what would pull a domain on files from under those who use it: hosts by their ids, programs by their locks (F2).</summary>

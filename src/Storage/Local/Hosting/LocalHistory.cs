@@ -1,5 +1,4 @@
 using OvirtSpm.Api.Http;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 

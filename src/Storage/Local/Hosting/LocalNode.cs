@@ -3,12 +3,9 @@ using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Api.Web;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Hosting;
-using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Storage.Local.Hosting;

@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
@@ -6,7 +5,6 @@ using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
 using OvirtSpm.Storage.Local.Kernel;
 using OvirtSpm.Storage.Local.Sources;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 

@@ -3,9 +3,7 @@ using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
-using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
 using OvirtSpm.Linux;
 using OvirtSpm.Monitor;
@@ -13,7 +11,6 @@ using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 

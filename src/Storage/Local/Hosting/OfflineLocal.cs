@@ -1,7 +1,5 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.VolumeOps.Hooks;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 

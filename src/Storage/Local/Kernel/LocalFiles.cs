@@ -1,5 +1,4 @@
 using OvirtSpm.Linux;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
-
 namespace OvirtSpm.Storage.Local.Kernel;
 
 /// <summary>Makes this process the one that changes a store on this host's own disks.</summary>

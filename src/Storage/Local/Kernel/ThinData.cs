@@ -1,6 +1,5 @@
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Maps;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 

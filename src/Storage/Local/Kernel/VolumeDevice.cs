@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using OvirtSpm.Linux;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 

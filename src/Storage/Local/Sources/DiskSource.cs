@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>A disk that can be read from somewhere, whatever its format is there.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>A template that is read from a file, or from what an NBD server exports as one. It must stay as it is until all was read.</summary>

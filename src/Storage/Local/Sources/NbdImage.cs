@@ -1,8 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local.Sources;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Storage.Local.Sources;

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>Work that reads a template where it lies. Cancelled, it does not wait for a server that says nothing; failed, it says why.</summary>

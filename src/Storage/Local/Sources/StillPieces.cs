@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>Pieces of a file that has to stay as it was when it was opened.</summary>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Storage.Local.Sources;
 

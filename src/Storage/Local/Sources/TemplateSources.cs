@@ -1,11 +1,8 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Qemu;
 using OvirtSpm.Storage.Local.Sources.Trees;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local.Sources;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Storage.Local.Templates;
 
 /// <summary>Port: templates as disks that can be used before they were fetched. What was read once is kept on this host.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Templates;
 
 /// <summary>Port: reaches templates that live elsewhere.</summary>

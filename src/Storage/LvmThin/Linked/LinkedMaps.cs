@@ -1,4 +1,3 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;

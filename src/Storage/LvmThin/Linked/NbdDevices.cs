@@ -1,10 +1,8 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
 using OvirtSpm.Linux;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Linux;
-using OvirtSpm.Storage.Local;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 

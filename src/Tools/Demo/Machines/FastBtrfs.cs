@@ -1,4 +1,3 @@
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.Storage.Btrfs;
 using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Hosting;

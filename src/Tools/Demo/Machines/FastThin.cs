@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Storage.Local;
 using OvirtSpm.Storage.Local.Hosting;

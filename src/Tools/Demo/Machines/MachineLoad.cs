@@ -1,6 +1,4 @@
 using System.Text;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 

@@ -1,8 +1,5 @@
 using System.Diagnostics;
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Maps;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 

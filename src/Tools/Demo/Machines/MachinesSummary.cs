@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Contracts;
-
 namespace OvirtSpm.Tools.Demo.Verification;
 
 /// <summary>Stock lvm2 confirms the volume group: consistent, and holding what the pool says it holds.</summary>

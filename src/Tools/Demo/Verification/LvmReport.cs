@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Tools.Demo.Verification;
 

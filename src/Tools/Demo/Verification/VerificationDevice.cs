@@ -1,5 +1,3 @@
-using OvirtSpm.Linux.Processes;
-
 namespace OvirtSpm.Tools.Demo.Verification;
 
 /// <summary>The LUN as a block device for tools that take nothing else.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.DataPath;
-
 namespace OvirtSpm.Storage.Block.Activation.Mapped;
 
 /// <summary>A volume that guests reach through the kernel.</summary>

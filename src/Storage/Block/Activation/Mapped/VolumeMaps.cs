@@ -1,11 +1,6 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Domain;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.LvmMetadata.Mapping;
-using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped;
 

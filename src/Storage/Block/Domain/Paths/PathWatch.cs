@@ -1,7 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination;
-using OvirtSpm.Leases;
 
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
 /// <summary>Does the time that I/O waits without a path fit the lease? It should be the lease's: eight io timeouts.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Leases;
-
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
 /// <summary>One device of the domain, and how this host reaches it.</summary>

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 

@@ -1,11 +1,6 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases.HostId;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 

@@ -1,10 +1,6 @@
 using System.Collections.Immutable;
-using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.UserLeases;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Formats.Xleases;
-using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 

@@ -1,9 +1,5 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Coordination.UserLeases;
 using OvirtSpm.Formats;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
 using OvirtSpm.Formats.Xleases;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;

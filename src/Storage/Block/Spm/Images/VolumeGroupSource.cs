@@ -1,9 +1,3 @@
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Storage.Block.Spm.Terms;
-using OvirtSpm.VolumeOps.Devices;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
 /// <summary>A pool on a volume group that a volume leaves.</summary>

@@ -1,15 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
 /// <summary>Work on volumes that are LVs: held by entries in the activation map, changed by commits and in their slots.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Block.Spm.Recovery;

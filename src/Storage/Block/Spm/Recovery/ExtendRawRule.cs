@@ -1,7 +1,3 @@
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Storage.Block.Domain;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Block.Spm.Recovery;

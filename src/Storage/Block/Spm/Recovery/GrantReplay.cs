@@ -1,7 +1,3 @@
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
 /// <summary>R6b: makes the changes of lost commits again, extent by extent where they were.</summary>

@@ -1,9 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
-
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
 /// <summary>R6b: after an unclean end the headers may name less than was acknowledged; the journal then knows the text and where it lies.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.Formats.Volume;
-using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Block.Spm.Recovery;

@@ -1,9 +1,3 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.Journal;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.LvmMetadata.Store;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm.Recovery;
 using OvirtSpm.VolumeOps.Terms;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Block.Spm.Terms;

@@ -1,7 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 

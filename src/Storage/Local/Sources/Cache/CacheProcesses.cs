@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd.Client;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Storage.Local.Templates;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 

@@ -1,8 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Storage.Local.Templates;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 

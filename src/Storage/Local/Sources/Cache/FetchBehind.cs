@@ -1,7 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
-using OvirtSpm.Formats.Sizes;
-using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 

@@ -1,6 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Storage.Local.Templates;
-
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
 /// <summary>The template where it comes from: opened when somebody needs it, and again after it failed.</summary>

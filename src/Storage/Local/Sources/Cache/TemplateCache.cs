@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;

@@ -1,5 +1,3 @@
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
 /// <summary>How an archive is packed, and what unpacks it.</summary>

@@ -1,8 +1,3 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Linux.Processes;
-using OvirtSpm.Storage.Local.Templates;
-using OvirtSpm.VolumeOps.Images;
-
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
 /// <summary>The root file system of a container, from an archive that is read once.</summary>

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.DataPath;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 

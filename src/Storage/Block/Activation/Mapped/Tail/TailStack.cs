@@ -1,4 +1,3 @@
-using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;

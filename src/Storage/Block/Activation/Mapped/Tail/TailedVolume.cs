@@ -1,7 +1,4 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.DataPath;
 using OvirtSpm.Linux.Maps;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
