@@ -26,7 +26,8 @@ sealed class VolumeLease
         (this.lease, this.fence, this.membership, this.clock) = (lease, fence, membership, clock);
 
     /// <exception cref="Refusal">Somebody holds it, or it cannot be taken.</exception>
-    public static async Task<VolumeLease> TakeAsync(IControlArea domain, Membership membership, VolumeInfo volume, int slot, TimeProvider clock)
+    public static async Task<VolumeLease> TakeAsync(
+        IControlArea domain, Membership membership, VolumeInfo volume, int slot, TimeProvider clock)
     {
         var lease = membership.LeaseAt(domain.Leases, SlotGeometry.LeaseOffsetBytes(slot), volume.Name);
         var outcome = await lease.AcquireAsync(new AcquireOptions(), CancellationToken.None);

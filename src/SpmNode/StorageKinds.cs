@@ -13,7 +13,8 @@ static class StorageKinds
     public static readonly IReadOnlyList<IStorageKind> All = [new BlockKind(), new DirectoryKind(), new BtrfsKind(), new LvmThinKind()];
 
     /// <exception cref="Refusal">A directory without a domain, or with several.</exception>
-    public static DomainPlace Find(DomainAddress address) => All.Reverse().Select(kind => kind.Find(address)).First(place => place is not null)!;
+    public static DomainPlace Find(DomainAddress address) =>
+        All.Reverse().Select(kind => kind.Find(address)).First(place => place is not null)!;
 
     public static DomainPlace Find(string given, int? sectorSize = null) => Find(new DomainAddress(given, sectorSize));
 
@@ -37,6 +38,7 @@ static class StorageKinds
         IReadOnlyList<string>? devices = null)
     {
         var place = target.Lun is { } given ? Find(new DomainAddress(given, parsed.GetValue(sectorSize), devices)) : null;
-        return place is null ? TokenClient.OfUser(target.Url!) : wait is null ? place.OpenReader() : place.OpenOffline(parsed.GetValue(wait));
+        return place is null
+            ? TokenClient.OfUser(target.Url!) : wait is null ? place.OpenReader() : place.OpenOffline(parsed.GetValue(wait));
     }
 }

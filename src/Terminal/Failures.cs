@@ -34,7 +34,8 @@ static class Failures
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            return Tell(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message, nameof(RefusalCode.Unavailable));
+            return Tell(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message,
+                nameof(RefusalCode.Unavailable));
         }
         catch (Exception broken) when (Environment.GetEnvironmentVariable("SPM_TRACE") is null)
         {

@@ -94,10 +94,12 @@ public sealed class ShareAdoptionTests
         using (var guest = VolumeFile.Open(share.At($"images/{OvirtShare.Image}/{OvirtShare.Volume}"), readOnly: false, 512, 0))
         {
             Assert.True(guest.TryLock());
-            var refusal = await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).RemoveAsync(yes: true, wait: false, default));
+            var refusal =
+                await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).RemoveAsync(yes: true, wait: false, default));
             Assert.Contains($"volume {OvirtShare.Volume} is open in a program", refusal.Message, StringComparison.Ordinal);
         }
-        Assert.Equal(RefusalCode.Conflict, (await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).RemoveAsync(yes: false, wait: false, default))).Code);
+        Assert.Equal(RefusalCode.Conflict,
+            (await Assert.ThrowsAsync<Refusal>(() => new DirectoryPlace(share.Path).RemoveAsync(yes: false, wait: false, default))).Code);
         Assert.True(File.Exists(share.At($"images/{OvirtShare.Image}/{OvirtShare.Volume}")));
         await new DirectoryPlace(share.Path).RemoveAsync(yes: true, wait: false, default);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Path.GetDirectoryName(share.Path)!));

@@ -143,7 +143,8 @@ public class DomainTests
             .. Enum.GetValues<RecordError>().Where(error => error != 0).Select(Explanation.Of),
         ];
         Assert.Equal(texts.Length, texts.Distinct().Count());
-        Assert.All(texts.Concat(Enum.GetValues<SlotError>().Where(error => error != 0).Select(error => Explanation.Of(error, "KEY"))), text => Assert.True(text.Length > 10));
+        Assert.All(texts.Concat(Enum.GetValues<SlotError>().Where(error => error != 0).Select(error => Explanation.Of(error, "KEY"))),
+            text => Assert.True(text.Length > 10));
     }
 
     [Fact]

@@ -67,5 +67,6 @@ public class BtrfsDomainTests(BtrfsDisk disk)
     }
 
     static async Task RefusedAsync(string why, string path, string? device = null, bool wipe = false, string? homes = null) => Assert.Contains(
-        why, (await Assert.ThrowsAsync<Refusal>(() => BtrfsDomain.CreateAsync(path, new BtrfsDomain.Options(Guid.NewGuid(), new StoreSettings(null, SpaceTags.Default, homes), device, wipe)))).Message, StringComparison.Ordinal);
+        why, (await Assert.ThrowsAsync<Refusal>(() => BtrfsDomain.CreateAsync(path, new BtrfsDomain.Options(
+            Guid.NewGuid(), new StoreSettings(null, SpaceTags.Default, homes), device, wipe)))).Message, StringComparison.Ordinal);
 }

@@ -45,7 +45,8 @@ sealed class LeaseDirectory(IControlArea ground)
             }
             leases.Add(record is null
                 ? new LeaseReply("?", XleasesLayout.LeaseOffsetBytes(number), "damaged", null, null, null, null, $"record {number} of the index is damaged: {error}; repair it with 'spm lease rebuild-index'")
-                : await DescribeAsync(record, number, (id, generation) => records[id - 1].Reading(generation) is HostRecordReading.Usable { Record: var host } ? host.Name : null));
+                : await DescribeAsync(record, number, (id, generation) =>
+                    records[id - 1].Reading(generation) is HostRecordReading.Usable { Record: var host } ? host.Name : null));
         }
         return leases;
     }

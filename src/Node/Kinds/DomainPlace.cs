@@ -27,7 +27,8 @@ abstract class DomainPlace
     public abstract IFileTransfer OpenTransfer(bool wait);
 
     /// <summary>Activates a volume without a node, which only local storage can do.</summary>
-    public virtual Task<ActivateVolumeReply> ActivateAsync(string volume, bool readOnly, CancellationToken stop) => throw Lacks("this command");
+    public virtual Task<ActivateVolumeReply> ActivateAsync(string volume, bool readOnly, CancellationToken stop) =>
+        throw Lacks("this command");
 
     public virtual Task<VolumeReply> DeactivateAsync(string volume, bool force, CancellationToken stop) => throw Lacks("this command");
 

@@ -39,7 +39,8 @@ abstract class SharedPlace : DomainPlace
         await using var here = OpenReader();
         await using var there = to.OpenReader();
         return await Hooks().MoveAsync(HookVerb.Departure, volume, null, here, () => to.Hooks().MoveAsync(
-            HookVerb.Move, volume, null, there, () => OfflineMove.RunAsync(source, target, CommandPorts.Offline(), volume, wait, progress, stop),
+            HookVerb.Move, volume, null, there,
+            () => OfflineMove.RunAsync(source, target, CommandPorts.Offline(), volume, wait, progress, stop),
             stop), stop);
     }
 

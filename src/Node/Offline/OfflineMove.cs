@@ -4,7 +4,8 @@ namespace OvirtSpm.Node.Offline;
 /// <param name="Path">What the user called it.</param>
 /// <param name="Storage">Closed with it.</param>
 sealed record MoveEnd(
-    string Path, IDisposable Storage, Func<Task<Guid>> IdentifyAsync, Func<OfflinePorts, bool, CancellationToken, Task<OfflinePool>> OpenAsync)
+    string Path, IDisposable Storage, Func<Task<Guid>> IdentifyAsync,
+    Func<OfflinePorts, bool, CancellationToken, Task<OfflinePool>> OpenAsync)
     : IDisposable
 {
     public void Dispose() => Storage.Dispose();
@@ -25,7 +26,8 @@ static class OfflineMove
         }
         await using var source = await OpenAsync(from, ports, wait, stop);
         await using var target = await OpenAsync(to, ports, wait, stop);
-        return await target.Pool.ReceiveVolumeAsync(source.Pool.Leaving(), reference, new RequestIds(0, RandomIdentity.Guid(ports.Choice)).Next(), progress, stop);
+        return await target.Pool.ReceiveVolumeAsync(
+            source.Pool.Leaving(), reference, new RequestIds(0, RandomIdentity.Guid(ports.Choice)).Next(), progress, stop);
     }
 
     static async Task<OfflinePool> OpenAsync(MoveEnd end, OfflinePorts ports, bool wait, CancellationToken stop)

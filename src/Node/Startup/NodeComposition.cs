@@ -20,7 +20,8 @@ static class NodeComposition
     public static (HostNode Node, INodeService Service, KindParts Kind) CreateNode(
         NodeServices services, IControlArea ground, Func<NodeParts, KindParts> kind)
     {
-        var (options, address, metrics, page, log) = (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
+        var (options, address, metrics, page, log) =
+            (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
         var identity = new HostIdentity(
             options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
         var health = new HostHealth(ground.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
@@ -42,7 +43,8 @@ static class NodeComposition
         var parts = kind(new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log));
         node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
-            Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history, Openings = [.. Openings(options)],
+            Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history,
+            Openings = [.. Openings(options)],
             DataPath = parts.DataPath,
         };
         node.SleepWatch = Sleep(options, ground, node.Sleep, log);
@@ -54,7 +56,8 @@ static class NodeComposition
             new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log);
         var tasks = new GuestTasks(live, hooks, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
         node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
-        answering = new NodeService(node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
+        answering = new NodeService(
+            node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
             hooks) { GuestTasks = tasks };
         return (node, answering, parts);
     }

@@ -42,7 +42,8 @@ sealed class SharedRuntime : IDomainRuntime
         if (options.HostId == 0)
         {
             var before = new ChosenHostId(options.State, area.Uuid, MachineId.Read(options.State));
-            options.HostId = before.Read() is { } own && !taken.Contains(own) ? own : await HostIdChoice.FindAsync(area, options.Name!, taken);
+            options.HostId = before.Read() is { } own && !taken.Contains(own) ? own
+                : await HostIdChoice.FindAsync(area, options.Name!, taken);
             before.Keep(options.HostId, services.Log);
         }
         return new SharedRuntime(area, parts, services);

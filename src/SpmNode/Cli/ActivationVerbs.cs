@@ -42,7 +42,8 @@ static class ActivationVerbs
         {
             if (parsed.GetValue(domain) is { } place)
             {
-                var own = await StorageKinds.Local(place, NeedsNode).ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
+                var own = await StorageKinds.Local(place, NeedsNode)
+                    .ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
                 return Tell(parsed, own, parsed.GetValue(print));
             }
             await using var node = await NodeAt(parsed);

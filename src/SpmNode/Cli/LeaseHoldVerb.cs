@@ -50,8 +50,8 @@ static class LeaseHoldVerb
             var events = new HoldEvents(wanted, parsed.GetValue(json));
             return await GuardAsync(
                 started => RunAsync(
-                    DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, patience, parsed.GetValue(words)!, events,
-                    started, stop),
+                    DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, patience, parsed.GetValue(words)!,
+                    events, started, stop),
                 events.Tell);
         });
         return command;

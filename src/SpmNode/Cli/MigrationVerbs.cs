@@ -30,7 +30,8 @@ static class MigrationVerbs
             {
                 active.Add(await node.PrepareMigrationAsync(disk));
             }
-            Output.Say(parsed.GetValue(json), active, string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
+            Output.Say(parsed.GetValue(json), active,
+                string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
         });
         return command;
     }

@@ -37,7 +37,8 @@ static class MoveVerb
             var (from, to, run) = Ends(parsed) switch
             {
                 ({ } here, { } there, null, null) => (here, there, (Func<IProgress<double>, Task<VolumeReply>>)(progress => MoveAsync(here, there, volume, progress, stop))),
-                (null, null, { } here, { } there) => (here, there, progress => StorageKinds.Shared(here, parsed.GetValue(sectorSize)).MoveAsync(
+                (null, null, { } here, { } there) =>
+                    (here, there, progress => StorageKinds.Shared(here, parsed.GetValue(sectorSize)).MoveAsync(
                     StorageKinds.Shared(there, parsed.GetValue(sectorSize)), volume, parsed.GetValue(wait), progress, stop)),
                 _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
             };

@@ -20,7 +20,8 @@ static class PoolCheck
         }
         if (LocalDomain.Is(status.Kind))
         {
-            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. status.Warnings.Select(warning => Finding.Wrong("node", warning))];
+            return [Finding.Fine("node", $"'{status.Name}' owns the domain"),
+                .. status.Warnings.Select(warning => Finding.Wrong("node", warning))];
         }
         var (own, others) = (hosts.First(host => host.HostId == status.HostId), hosts.Where(host => host.HostId != status.HostId && host.State == "live").ToList());
         return

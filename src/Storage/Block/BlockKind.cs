@@ -40,7 +40,8 @@ sealed class BlockKind : IStorageKind
                 "--one-host applies only to file domains: on a LUN, leases coordinate the hosts, and any host may join. Omit it.");
         }
         var options = new DomainOptions(
-            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds, wanted.WatchdogTimeoutSeconds, wanted.ExtentBytes, wanted.Wipe, wanted.Wait)
+            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds, wanted.WatchdogTimeoutSeconds, wanted.ExtentBytes, wanted.Wipe,
+            wanted.Wait)
         {
             Others = [.. (address.Devices ?? []).Select(LunAccess.PathOf)],
         };

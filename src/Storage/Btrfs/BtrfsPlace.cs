@@ -15,5 +15,6 @@ sealed class BtrfsPlace(string path) : LocalPlace
 
     protected override Task<ILocalStore> ReadAsync() => Task.FromResult<ILocalStore>(BtrfsStore.Read(path));
 
-    protected override async Task<ILocalStore> OwnAsync(string? node, CancellationToken stop) => await BtrfsStore.OpenAsync(path, node, stop);
+    protected override async Task<ILocalStore> OwnAsync(string? node, CancellationToken stop) =>
+        await BtrfsStore.OpenAsync(path, node, stop);
 }

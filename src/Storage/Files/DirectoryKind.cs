@@ -72,7 +72,8 @@ sealed class DirectoryKind : IStorageKind
         }
         var type = mount.TypeFor(wanted.OneHost);
         var path = await CreateAsync(where, new FileDomainOptions(
-            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds, wanted.Typed.Contains("--watchdog-timeout") ? wanted.WatchdogTimeoutSeconds : 0,
+            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds,
+            wanted.Typed.Contains("--watchdog-timeout") ? wanted.WatchdogTimeoutSeconds : 0,
             address.SectorSize ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source));
         await using var made = new DirectoryPlace(path).OpenReader();
         return await made.AskAsync(new GetDomainRequest());

@@ -26,7 +26,8 @@ sealed class FileStoragePool : LeadingPool
             work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
         IRecoveryRule[] rules =
         [
-            new CreatedRule(term, removal, images.TidyRolesAsync), new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.Remove),
+            new CreatedRule(term, removal, images.TidyRolesAsync),
+            new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.Remove),
             new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.RemoveWiped),
         ];
         var handlers = ShareReader
@@ -80,7 +81,8 @@ sealed class FileStoragePool : LeadingPool
         return new ExtendVolumeReply(volume.Name, volume.AllocatedBytes, FileSpaceRules.MostBytes(volume.Slot!), term.Fence.Epoch, 0, []);
     }
 
-    Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest asked, IProgress<double>? progress, CancellationToken stop) => Requests.AskAsync(
+    Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest asked, IProgress<double>? progress, CancellationToken stop) =>
+        Requests.AskAsync(
         asked.Request, OperationKind.Remove, async id =>
         {
             var volume = term.Volumes.Find(asked.Volume);

@@ -69,7 +69,8 @@ sealed class ShareReader(IShare share) : IStoragePool
         return ValueTask.CompletedTask;
     }
 
-    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<string>> Users)> LookAsync(FileStorage storage, Func<Task<FileDomain>> pool)
+    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<string>> Users)> LookAsync(
+        FileStorage storage, Func<Task<FileDomain>> pool)
     {
         var ground = storage.Settings is null ? null : await pool();
         return (await FileView.ReadAsync(storage, ground), await FileView.UsersAsync(storage.Share, ground));

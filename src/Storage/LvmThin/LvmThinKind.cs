@@ -19,7 +19,8 @@ sealed class LvmThinKind : IStorageKind
     {
         var settings = LocalPlace.SettingsOf(wanted, Name, "--sector-size", "--homes");
         var group = GroupOf(address)
-            ?? throw Refusal.Invalid($"--kind thin creates a volume group: specify its name, as in --domain vg:fast --device {address.Given}.");
+            ?? throw Refusal.Invalid(
+                $"--kind thin creates a volume group: specify its name, as in --domain vg:fast --device {address.Given}.");
         if (address.Devices is not [var device])
         {
             throw Refusal.Invalid($"specify exactly one --device, which becomes the volume group {group}; 'vgextend' adds more. "

@@ -18,7 +18,7 @@ interface IImageTool
     Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop);
 
     /// <summary>Where the last used cluster of a cow volume ends.</summary>
-    /// <remarks>What lies behind it is given away, so all of the image is checked; the three reads of <see cref="Qcow2End"/> are not enough here.</remarks>
+    /// <remarks>The space after it is released, so the whole image is checked: <see cref="Qcow2End"/> is not enough.</remarks>
     Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop);
 
     /// <summary>Where the lower of two layers ends at most when it has taken in what the upper one holds.</summary>

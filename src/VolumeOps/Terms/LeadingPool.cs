@@ -58,7 +58,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public Task<VolumeReply> ReceiveVolumeAsync(
         IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Requests.AskAsync(
-        id, OperationKind.Create, async known => Describe(await new VolumeMove(source, Arriving(known)).RunAsync(reference, progress, stop)),
+        id, OperationKind.Create,
+        async known => Describe(await new VolumeMove(source, Arriving(known)).RunAsync(reference, progress, stop)),
         CreatedBefore);
 
     public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
@@ -79,7 +80,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     /// <param name="rules">Recover the kind's own operations.</param>
     /// <param name="handlers">Answer the kind's own requests; the common ones are added.</param>
     protected void Connect(
-        ImageWork work, ImageChanges images, IVolumeImager imager, LiveOperations live, IRecoveryRule[] rules, RequestHandlers handlers, ILogger log)
+        ImageWork work, ImageChanges images, IVolumeImager imager, LiveOperations live, IRecoveryRule[] rules, RequestHandlers handlers,
+        ILogger log)
     {
         var export = new ImageExport(work, imager, GrowthPolicy.Default);
         handlers = handlers
@@ -93,7 +95,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On((RebuildLeasesRequest _) => Leases.RebuildAsync())
             .On((AddGrantRequest asked) => grants.AddAsync(asked))
             .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));
-        parts = new(images, export, new ImageDrift(work, imager), live, new(journal, fence, [.. rules, .. images.Rules], clock, log), handlers);
+        parts = new(images, export, new ImageDrift(work, imager), live, new(journal, fence, [.. rules, .. images.Rules], clock, log),
+            handlers);
     }
 
     /// <summary>Call while the volume is locked for its removal.</summary>
@@ -121,12 +124,15 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     VolumeReply? Known(Guid volume) => Find(volume) is { } there ? Describe(there) : null;
 
-    Task<VolumeReply> CreateOnceAsync(CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
+    Task<VolumeReply> CreateOnceAsync(
+        CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
         Requests.AskAsync(
-            request.Request, OperationKind.Create, async id => Introduce(await CreateAsync(request, id, origin, progress, stop)), CreatedBefore);
+            request.Request, OperationKind.Create, async id => Introduce(await CreateAsync(request, id, origin, progress, stop)),
+            CreatedBefore);
 
     Task<VolumeReply> CreatedBefore(Guid volume) =>
-        Task.FromResult(Known(volume) ?? throw Refusal.NotFound($"volume {volume} was created by this request and has since been deleted."));
+        Task.FromResult(
+            Known(volume) ?? throw Refusal.NotFound($"volume {volume} was created by this request and has since been deleted."));
 
     Task<VolumeReply> ChangeOnceAsync(VolumeChange change, IProgress<double>? progress)
     {
@@ -149,5 +155,6 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     }
 
     sealed record Parts(
-        ImageChanges Images, ImageExport Export, ImageDrift Drift, LiveOperations Live, OperationRecovery Recovery, RequestHandlers Handlers);
+        ImageChanges Images, ImageExport Export, ImageDrift Drift, LiveOperations Live, OperationRecovery Recovery,
+        RequestHandlers Handlers);
 }

@@ -113,7 +113,8 @@ public sealed class VolumeGrowthTests
         host.Spm = (which, request) => request.SizeBytes > 2 * Extent ? throw Refusal.NoSpace("full") : Answer(term, which, request);
         Assert.Equal(2 * Extent, Assert.IsType<ExtendAnswer.Extended>(await host.Growth.AskAsync(key, 5 * Extent, default)).AllocatedBytes);
         Assert.Equal([5 * Extent, 2 * Extent], host.Asked);
-        Assert.Contains("full", Assert.IsType<ExtendAnswer.Refused>(await host.Growth.AskAsync(key, 5 * Extent, default)).Reason, StringComparison.Ordinal);
+        Assert.Contains("full", Assert.IsType<ExtendAnswer.Refused>(await host.Growth.AskAsync(key, 5 * Extent, default)).Reason,
+            StringComparison.Ordinal);
     }
 
     static async Task<(TestTerm Term, TestHost Host, Guid Volume)> ActiveAsync()

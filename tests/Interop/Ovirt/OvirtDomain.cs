@@ -121,7 +121,8 @@ sealed class OvirtDomain : IDisposable
         await SanlockAsync("init", "-s", Lockspace(0), "-o", $"{ioTimeoutSeconds}");
         await SanlockAsync("init", "-r", SpmLease);
         using var device = OvirtSpm.Storage.Block.Kernel.Lun.Open(Path, readOnly: false, null);
-        await LeaseIndexStore.WriteWholeAsync(device.Window(OffsetOf("xleases"), 1024 * CliLun.Mib), Uuid, DateTimeOffset.UnixEpoch, new Dictionary<int, XleasesRecord>());
+        await LeaseIndexStore.WriteWholeAsync(
+            device.Window(OffsetOf("xleases"), 1024 * CliLun.Mib), Uuid, DateTimeOffset.UnixEpoch, new Dictionary<int, XleasesRecord>());
     }
 
     /// <summary>LV, tags, image, slot, lease: in oVirt's order.</summary>

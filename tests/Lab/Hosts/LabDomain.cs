@@ -29,7 +29,8 @@ internal sealed class LabDomain
     {
         var uuid = Guid.NewGuid();
         var (domain, parent) = (new LabDomain(share, $"{uuid}"), Directory.CreateDirectory(share.Run.At($"made-{uuid}")).FullName);
-        var place = await DirectoryKind.CreateAsync(parent, new FileDomainOptions(uuid, IoTimeoutSeconds: 1, Type: "NFS", Source: "server:/"));
+        var place = await DirectoryKind.CreateAsync(
+            parent, new FileDomainOptions(uuid, IoTimeoutSeconds: 1, Type: "NFS", Source: "server:/"));
         await using (var pool = StorageKinds.Find(place).OpenOffline(wait: false))
         {
             var below = await pool.AskAsync(new CreateVolumeRequest(domain.Below, null, 64 << 20, "cow", "below"));

@@ -70,9 +70,11 @@ internal sealed record Mutant(
             "src/VolumeOps", "RequestDeduplicator.cs",
             "return journal.Find(id) switch", "return (id.IsValid ? default : journal.Find(id)) switch"),
         new("everybody-cut-off-alike", "R32: an SPM that reaches nobody gives the role away although nobody reaches more",
-            "src/Node", "Roles/Isolation.cs", "&& sight.MostReachedElsewhere > sight.Reached;", "&& sight.MostReachedElsewhere >= 0;") { Cuts = true },
+            "src/Node", "Roles/Isolation.cs", "&& sight.MostReachedElsewhere > sight.Reached;",
+            "&& sight.MostReachedElsewhere >= 0;") { Cuts = true },
         new("cut-off-host-tries-first", "R32: a host that the others do not reach takes a free lease as soon as anybody",
-            "src/Node", "Roles/SpmRole.cs", "health?.Illness is not null || isolation.IsCutOff", "health?.Illness is not null") { Cuts = true },
+            "src/Node", "Roles/SpmRole.cs", "health?.Illness is not null || isolation.IsCutOff",
+            "health?.Illness is not null") { Cuts = true },
     ];
 
     public override string ToString() => Name;

@@ -33,7 +33,8 @@ public sealed class MoveApiTests
         Assert.Equal(("departure", "done", "moved"), Assert.Single(pools.Here.Tasks.List()) is var left ? (left.Kind, left.State, left.Result!.State) : default);
 
         // R24: the next SPM tells it from the journal, and whoever asks again is answered.
-        Assert.Equal(("done", $"{MovePools.Volume}"), pools.There.Term.Term.Journal.Find(RequestId.TryParse(id, out var known) ? known : default) is { Answer: { } answer }
+        Assert.Equal(("done", $"{MovePools.Volume}"),
+            pools.There.Term.Term.Journal.Find(RequestId.TryParse(id, out var known) ? known : default) is { Answer: { } answer }
             ? (answer.Outcome.ToString().ToLowerInvariant(), $"{answer.Volume}") : default);
         Assert.Equal(moved.Volume, (await client.AskAsync(request, new Told(_ => { }), Stop)).Volume);
         Assert.Equal(moved.Volume, (await client.AskAsync(request with { Request = pools.There.Ids.Next(), Volume = $"{MovePools.Volume}" }, new Told(_ => { }), Stop)).Volume);
@@ -306,7 +307,8 @@ public sealed class MoveApiTests
         public Task<RemoteMoveSource> SourceAsync(Func<HttpRequestMessage, bool, Task<bool>> loses, Predicate<string>? empties = null) => RemoteMoveSource.OpenAsync(
             Here.Url, There.Ids, TimeProvider.System, url => new NodeClient(url, TimeSpan.FromSeconds(30), new Losing(loses, empties ?? (_ => false))));
 
-        public Task<VolumeInfo> MoveAsync(IMoveSource source) => new VolumeMove(source, There.Term.Arriving).RunAsync("disk", new Told(_ => { }), Stop);
+        public Task<VolumeInfo> MoveAsync(IMoveSource source) =>
+            new VolumeMove(source, There.Term.Arriving).RunAsync("disk", new Told(_ => { }), Stop);
 
         public Task CheckMovedAsync() => MovePools.CheckMovedAsync(Here.Term, There.Term, "over HTTP");
 

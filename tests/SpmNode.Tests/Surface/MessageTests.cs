@@ -8,7 +8,8 @@ public sealed class MessageTests
     static readonly Assembly[] Ours =
     [
         .. Directory.EnumerateFiles(Clone.At("src"), "*.csproj", SearchOption.AllDirectories)
-            .Select(project => Assembly.Load(Path.GetFileNameWithoutExtension(project).Replace("SpmNode", "spm", StringComparison.Ordinal))),
+            .Select(project =>
+                Assembly.Load(Path.GetFileNameWithoutExtension(project).Replace("SpmNode", "spm", StringComparison.Ordinal))),
     ];
 
     /// People read "no longer SPM: … ForeignRefused { Reason = …": a record that nobody gave words prints its fields.

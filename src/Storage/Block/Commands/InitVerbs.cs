@@ -44,7 +44,8 @@ static class InitVerbs
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, config, sectorSize, yes, json,
         };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
-            Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout), WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) })));
+            Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout),
+                WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) })));
         return command;
     }
 

@@ -22,7 +22,8 @@ static class MetadataVerbs
         var luns = Luns();
         var command = new Command("check", "Read every copy of the metadata and report damage and differences. Writes nothing.") { luns, sectorSize, json };
         command.SetAction(parsed => OnAsync(
-            parsed, luns, async devices => Output.Report(await MetadataCheck.RunAsync([.. devices.Select(device => device.Metadata)]), parsed.GetValue(json))));
+            parsed, luns, async devices =>
+                Output.Report(await MetadataCheck.RunAsync([.. devices.Select(device => device.Metadata)]), parsed.GetValue(json))));
         return command;
     }
 

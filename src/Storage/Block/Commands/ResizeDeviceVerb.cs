@@ -27,7 +27,8 @@ static class ResizeDeviceVerb
             DomainAddress.RefuseDirectory(parsed.GetValue(lun)!,
                 "has no devices of its own: grow the file system, and the domain can use the space immediately");
             var reply = await OfflineResize.RunAsync(
-                () => LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
+                () => LunAccess.OpenLun(
+                    parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
                 CommandPorts.Offline(), stop);
             if (parsed.GetValue(json))
             {

@@ -25,7 +25,8 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
         }
     }
 
-    public override string? WhySilent() => new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)).Find(LunAccess.PathOf(Path)) is { } map
+    public override string? WhySilent() =>
+        new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)).Find(LunAccess.PathOf(Path)) is { } map
         ? $"{map.Usable} of {map.Paths.Count} paths to it are usable (multipath -ll)"
         : null;
 

@@ -135,7 +135,8 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
     {
         var records = await new HostRecordStore(domain).ReadAllAsync();
         return [.. (await HostWatch.HeldAsync(domain)).Where(holder => holder.IsBelieved)
-            .Select(holder => records[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable usable ? usable.Record : null)
+            .Select(holder =>
+                records[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable usable ? usable.Record : null)
             .OfType<HostRecord>().Where(record => record.Host < OfflineHostIds.First)];
     }
 

@@ -103,7 +103,8 @@ sealed class BlockStoragePool : LeadingPool
         }
     }
 
-    Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest request, IProgress<double>? progress, CancellationToken stop) => Requests.AskAsync(
+    Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest request, IProgress<double>? progress, CancellationToken stop) =>
+        Requests.AskAsync(
         request.Request, OperationKind.Remove, id => DeleteAsync(request.Volume, id, request.Wipe, request.Discard, progress),
         volume => Task.FromResult(new DeleteVolumeReply(volume.ToString(), 0, term.Volumes.Group.Seqno)));
 

@@ -125,7 +125,8 @@ sealed class DirectoryPlace(string path) : SharedPlace
 
     async Task ShowAdoptionAsync(FileStorage storage, bool asJson)
     {
-        var (held, notes) = ((await ShareLeases.HeldAsync(storage)).Select(holder => holder.Name).ToList(), OfflineShareAdoption.Notes(storage));
+        var (held, notes) =
+            ((await ShareLeases.HeldAsync(storage)).Select(holder => holder.Name).ToList(), OfflineShareAdoption.Notes(storage));
         string[] lines =
         [
             $"domain {storage.Uuid}, version {storage.Description.Version}, in {path}. 'spm domain adopt --yes' would add:",

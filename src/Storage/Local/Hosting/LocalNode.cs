@@ -82,7 +82,8 @@ sealed class LocalNode : INodeService
                 WarningReply.Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}")))
             .Concat(now.Warnings.Append(SpaceMonitor.Warning(now.Space, space.Watch)).OfType<string>().Select(text => new WarningReply(space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care, text))).ToList();
         return new StatusReply(
-            $"{store.Uuid}", 0, self.Name, HostLook.Leading, null, null, Endless, 0, self.Name, self.Url, null, now.Space.FreeBytes, 0, 0, "none needed", 0, 0, 0, 0,
+            $"{store.Uuid}", 0, self.Name, HostLook.Leading, null, null, Endless, 0, self.Name, self.Url, null, now.Space.FreeBytes, 0, 0,
+            "none needed", 0, 0, 0, 0,
             active, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), null, self.Url, NodeAddress.IsForOwnHostOnly(self.Url),
             Time: DateTimeOffset.UtcNow, Ranked: warnings, Kind: store.Kind);
     }

@@ -13,7 +13,8 @@ abstract class LocalPlace : DomainPlace
 {
     /// <param name="scratch">The directory of the sockets for QEMU's tools.</param>
     public static LocalPorts Ports(string host, string scratch) => new(
-        host, new TemplateSources(new UnixVolumeServer(), scratch, ImageFile.Open, new LocalFiles(), ThisHost.BootClock, Note), new LocalFiles(),
+        host, new TemplateSources(new UnixVolumeServer(), scratch, ImageFile.Open, new LocalFiles(), ThisHost.BootClock, Note),
+        new LocalFiles(),
         disks => new QemuImager(disks, new UnixVolumeServer(), scratch, ThisHost.BootClock), ThisHost.Choice, ThisHost.BootClock)
     {
         Note = Note,
@@ -22,8 +23,10 @@ abstract class LocalPlace : DomainPlace
     /// <summary>The settings of a new domain.</summary>
     /// <param name="unsuitable">Options that the kind refuses, in addition to those of shared domains.</param>
     public static StoreSettings SettingsOf(NewDomain wanted, string kind, params string[] unsuitable) =>
-        ((string[])["--io-timeout", "--watchdog-timeout", "--extent-size", "--one-host", .. unsuitable]).FirstOrDefault(wanted.Typed.Contains) is { } option
-            ? throw Refusal.Unsupported($"{option} does not apply to a domain of --kind {kind}, which is local to this host. Omit the option.")
+        ((string[])["--io-timeout", "--watchdog-timeout", "--extent-size", "--one-host", .. unsuitable])
+            .FirstOrDefault(wanted.Typed.Contains) is { } option
+            ? throw Refusal.Unsupported(
+                $"{option} does not apply to a domain of --kind {kind}, which is local to this host. Omit the option.")
             : StoreSettings.Default with { Description = wanted.Description is { Length: > 0 } text ? text : null, Homes = wanted.Homes };
 
     public OfflineLocal Open() =>

@@ -56,7 +56,8 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             store, new LocalStoragePool(store, ports), guests, refusals, space, history, (options.Name!, address.Url), page.Read, new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
             ThisHost.Hooks(log.Warn));
         metrics.Readings = () => new NodeReadings(
-            HostLook.Leading, 0, null, node.Seen.Space.FreeBytes, node.Seen.Volumes, 0, false, SizeBytes: node.Seen.Space.SizeBytes, ReserveBytes: node.Seen.Space.ReserveBytes,
+            HostLook.Leading, 0, null, node.Seen.Space.FreeBytes, node.Seen.Volumes, 0, false, SizeBytes: node.Seen.Space.SizeBytes,
+            ReserveBytes: node.Seen.Space.ReserveBytes,
             SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level, GuestsOnStorageError: guests.OnStorageError.Count());
         return node;
     }

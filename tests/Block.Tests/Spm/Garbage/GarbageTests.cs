@@ -279,5 +279,6 @@ public sealed class GarbageTests
         VolumeExtension.Segments(term.Domain.Group, term.Domain.Group.Find("metadata")!)[0].PvOffsetBytes + SlotGeometry.OffsetBytes(slot);
 
     static List<string> Specials(TestTerm term) =>
-        [.. term.Term.Volumes.Group.LogicalVolumes.Where(lv => SpecialVolumes.IsSpecial(lv.Name)).Select(lv => $"{lv.Name} {lv.Uuid} {lv.SizeBytes} {string.Join(',', lv.Tags)}")];
+        [.. term.Term.Volumes.Group.LogicalVolumes.Where(lv => SpecialVolumes.IsSpecial(lv.Name))
+            .Select(lv => $"{lv.Name} {lv.Uuid} {lv.SizeBytes} {string.Join(',', lv.Tags)}")];
 }
