@@ -76,6 +76,8 @@ public partial class ArchitectureTests
         var naming = Except(SourceFiles("src"), ["src/Storage/", "src/Tools/"])
             .Where(file => file.Lines.Any(line => NamesKind().IsMatch(line.Text)));
         Assert.Equal(["src/SpmNode/StorageKinds.cs"], naming.Select(file => file.Path));
+        // A using in the project file would hide them from the search.
+        Assert.DoesNotMatch(NamesKind(), File.ReadAllText(Path.Combine(Root, "src/SpmNode/SpmNode.csproj")));
     }
 
     /// <param name="folders">From the bottom up.</param>
@@ -139,6 +141,11 @@ public partial class ArchitectureTests
             "The operating system is reached through a port; NodeComposition.cs joins the two.");
 
     [Fact]
+    public void No_project_file_hides_a_use_of_Linux_or_Akka() => AssertNone(
+        Directory.EnumerateFiles(Path.Combine(Root, "src"), "*.csproj", SearchOption.AllDirectories).Where(path => File.ReadLines(path)
+            .Any(line => line.Contains("<Using") && (NamesLinux().IsMatch(line) || line.Contains("Akka")))),
+        "Put the using directive into the files that need it.");
+    [Fact]
     public void Only_the_mesh_the_history_and_the_composition_mention_Akka() =>
         AssertNone(Except(SourceFiles("src"), MayNameAkka)
             .SelectMany(file => file.Lines.Where(line => NamesAkka().IsMatch(line.Text)).Select(line => $"{file.Path}:{line.Number}: {line.Text.Trim()}")),
@@ -201,7 +208,7 @@ public partial class ArchitectureTests
     [GeneratedRegex(@"<ProjectReference Include=""[\w./]+/([\w.]+)\.csproj""")]
     private static partial Regex ProjectReference();
 
-    [GeneratedRegex(@"\bStorage\.(Block|Files|Local|Btrfs|LvmThin)\b")]
+    [GeneratedRegex(@"OvirtSpm\.Storage\b")]
     private static partial Regex NamesKind();
 
     [GeneratedRegex(@"^System\.(IO\.(Pipes|FileSystem|MemoryMappedFiles)|Net\.(?!Primitives)|Diagnostics\.Process)")]

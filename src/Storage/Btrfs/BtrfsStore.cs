@@ -35,6 +35,8 @@ sealed class BtrfsStore : ILocalStore
 
     public string Place => places.Root;
 
+    public string HowToAddDevice => $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {Place}'.";
+
     public StoreSettings Settings => notes.Settings;
 
     /// <summary>To look at: whoever owns it goes on.</summary>

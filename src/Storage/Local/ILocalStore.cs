@@ -18,6 +18,9 @@ interface ILocalStore : IAsyncDisposable
     /// <summary>As people name it: a directory, or <c>vg:NAME</c>.</summary>
     string Place { get; }
 
+    /// <summary>The reply to <c>spm domain add-device</c>: the storage's own tool does that.</summary>
+    string HowToAddDevice { get; }
+
     StoreSettings Settings { get; }
 
     Task SetAsync(StoreSettings settings);

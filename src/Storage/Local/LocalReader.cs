@@ -33,9 +33,7 @@ static class LocalReader
     /// <summary>What only means something where several hosts share a domain.</summary>
     static Refusal Refuse(IPoolRequest request, ILocalStore store) => Refusal.Unsupported(request switch
     {
-        AddDeviceRequest => store.Kind == "btrfs"
-            ? $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {store.Place}'."
-                : $"add devices to the volume group directly: 'vgextend {store.Place[3..]} DEVICE'.",
+        AddDeviceRequest => store.HowToAddDevice,
         ListSnapshotsRequest => LocalDomain.NoChains,
         JournalRequest => "a domain on local storage has no journal: each change is a single atomic step.",
         GuardRequest => Alone("there is nothing to guard from other hosts"),

@@ -35,6 +35,8 @@ class ThinStore : ILocalStore
 
     public string Place => $"vg:{reader.Name}";
 
+    public string HowToAddDevice => $"add devices to the volume group directly: 'vgextend {Place[ThinPlace.Prefix.Length..]} DEVICE'.";
+
     public StoreSettings Settings => last.Settings;
 
     internal Lvm Lvm { get; } = new();
