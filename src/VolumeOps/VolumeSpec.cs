@@ -116,7 +116,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         }
         if (DiskAlias.Of(DiskAlias.Describe(alias)) != alias)
         {
-            throw Refusal.Invalid($"alias '{Shown(alias)}' is not valid text. Choose another one.");
+            throw Refusal.Invalid($"alias '{Shown(alias)}' contains invalid Unicode. Choose another one.");
         }
     }
 

@@ -27,7 +27,7 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
         {
             case RecordError.None when !view.Leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace)) || !view.Leader.Resource.Means(LeaseName.Of(name)):
                 throw Refusal.Conflict($"offset {offset} contains the lease '{view.Leader.Resource}' of lockspace "
-                    + $"'{view.Leader.Lockspace}', not '{name}': nothing is damaged; that lease has another owner. "
+                    + $"'{view.Leader.Lockspace}', not '{name}': nothing is damaged; that offset belongs to a different lease. "
                     + "See 'spm lease rebuild-index'.");
             case RecordError.None:
                 break;

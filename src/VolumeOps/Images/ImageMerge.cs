@@ -50,7 +50,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
     public async Task<OperationOutcome> ResumeAsync(VolumeInfo top, JournalRecord.Begun operation)
     {
         var below = work.Find(top.Parent)
-            ?? throw Refusal.Conflict($"the parent of volume {top.Name}, into which it was being merged, is missing; see 'spm domain check --lun'.");
+            ?? throw Refusal.Conflict($"the parent of volume {top.Name}, into which it was being merged, is missing; see 'spm domain check'.");
         // From the LUN: a write whose answer was an error may have landed.
         await work.RefreshAsync(top);
         await work.RefreshAsync(below);
@@ -58,8 +58,8 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         if (top.Slot is null || below.Slot is null)
         {
             throw Refusal.Conflict(
-                $"the slot of volume {(top.Slot is null ? top : below).Name} is not valid, so its merge cannot continue; " +
-                "'spm domain check --lun' shows why.");
+                $"the metadata of volume {(top.Slot is null ? top : below).Name} is not valid, so its merge cannot continue; " +
+                "'spm domain check' shows why.");
         }
         if ((top.Slot.Legality, below.Slot.Legality) == (VolumeLegality.Legal, VolumeLegality.Legal))
         {

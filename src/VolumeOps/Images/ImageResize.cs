@@ -52,7 +52,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
     {
         if (volume.Slot is not { } slot)
         {
-            throw Refusal.Conflict($"the slot of volume {volume.Name} is not valid; 'spm domain check --lun' shows why.");
+            throw Refusal.Conflict($"the metadata of volume {volume.Name} is not valid; 'spm domain check' shows why.");
         }
         if (slot.CapacityBytes < operation.ToBytes)
         {
@@ -85,7 +85,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         }
         if (slot.Role == VolumeRole.Shared)
         {
-            throw Refusal.Conflict($"volume {volume.Name} is a template: volumes created from it rely on it not changing.");
+            throw Refusal.Conflict($"volume {volume.Name} is a template: a read-only backing image cannot be resized.");
         }
         if (capacityBytes <= 0 || capacityBytes > DomainLimits.LargestDiskBytes)
         {

@@ -85,7 +85,8 @@ public class LeaseRepairTests
         await Assert.ThrowsAsync<Refusal>(async () => await repair.WriteAsync(await repair.FindAsync(), false, Self, () => false, CancellationToken.None));
         Assert.Single(await repair.FindAsync());
         await ResourceFormat.InitialiseAsync(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, "another domain", "SDM");
-        Assert.Contains("has another owner", (await Assert.ThrowsAsync<Refusal>(repair.FindAsync)).Message);
+        Assert.Contains("belongs to a different lease",
+            (await Assert.ThrowsAsync<Refusal>(repair.FindAsync)).Message);
     }
 
     static async Task<(PoolDomain Domain, LeaseRepair Repair)> OpenAsync(TimeProvider? clock = null)
