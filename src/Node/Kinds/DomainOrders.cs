@@ -5,17 +5,17 @@ namespace OvirtSpm.Node.Kinds;
 /// <summary>The options of <c>spm domain create</c>.</summary>
 /// <param name="Typed">The names of the options that the user specified; the others have their defaults.</param>
 sealed record NewDomain(
-    Guid Uuid, string Description, int IoTimeoutSeconds, int WatchdogTimeoutSeconds, long ExtentBytes, bool Wipe, bool Wait, bool OneHost,
-    string? Homes, IReadOnlySet<string> Typed);
+    Guid Uuid, string Description, int IoTimeoutSeconds, int WatchdogTimeoutSeconds, string ExtentSize, bool Wipe, bool Wait,
+    bool OneHost, string? Homes, IReadOnlySet<string> Typed);
 
 /// <summary>The options of <c>spm domain adopt</c>.</summary>
 /// <param name="HasWatchdogTimeout">The user specified it.</param>
 /// <param name="Yes">False: only show what would be done.</param>
-sealed record Adoption(AdoptionOptions Options, bool HasWatchdogTimeout, long? PoolBytes, bool Yes, bool Json)
+sealed record Adoption(AdoptionOptions Options, bool HasWatchdogTimeout, string? PoolSize, bool Yes, bool Json)
 {
     public void RefusePoolSize()
     {
-        if (PoolBytes is not null)
+        if (PoolSize is not null)
         {
             throw Refusal.Unsupported("--pool-size applies only to a volume group of this host (--domain vg:NAME). Omit it.");
         }

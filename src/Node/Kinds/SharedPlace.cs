@@ -34,14 +34,17 @@ abstract class SharedPlace : DomainPlace
     /// <summary>Moves a volume to another domain, as the SPM of both.</summary>
     public async Task<VolumeReply> MoveAsync(SharedPlace to, string volume, bool wait, IProgress<double> progress, CancellationToken stop)
     {
-        using var source = OpenMoveEnd();
-        using var target = to.OpenMoveEnd();
         await using var here = OpenReader();
         await using var there = to.OpenReader();
-        return await Hooks().MoveAsync(HookVerb.Departure, volume, null, here, () => to.Hooks().MoveAsync(
-            HookVerb.Move, volume, null, there,
-            () => OfflineMove.RunAsync(source, target, CommandPorts.Offline(), volume, wait, progress, stop),
-            stop), stop);
+        return await Hooks().MoveAsync(HookVerb.Departure, volume, null, here, () =>
+            to.Hooks().MoveAsync(HookVerb.Move, volume, null, there, MoveAsync, stop), stop);
+
+        async Task<VolumeReply> MoveAsync()
+        {
+            using var source = OpenMoveEnd();
+            using var target = to.OpenMoveEnd();
+            return await OfflineMove.RunAsync(source, target, CommandPorts.Offline(), volume, wait, progress, stop);
+        }
     }
 
     /// <summary>Acts as a host of the pool that holds a host id, and nothing else.</summary>

@@ -41,8 +41,7 @@ static class AdoptVerbs
         {
             var adoption = new Adoption(
                 new AdoptionOptions(parsed.GetValue(ioTimeout), parsed.GetValue(watchdog), parsed.GetValue(wait)),
-                parsed.GetResult(watchdog) is { Implicit: false }, parsed.GetValue(poolSize) is { } size ? Sizes.Parse(size) : null,
-                parsed.GetValue(yes), parsed.GetValue(json));
+                parsed.GetResult(watchdog) is { Implicit: false }, parsed.GetValue(poolSize), parsed.GetValue(yes), parsed.GetValue(json));
             await StorageKinds.Find(parsed.GetValue(lun)!, parsed.GetValue(sectorSize)).AdoptAsync(adoption, stop);
         });
         return command;

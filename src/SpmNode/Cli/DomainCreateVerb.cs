@@ -66,7 +66,7 @@ static class DomainCreateVerb
             var address = new DomainAddress(parsed.GetValue(domain)!, parsed.GetValue(sectorSize), parsed.GetValue(others));
             var wanted = new NewDomain(
                 parsed.GetValue(uuid) ?? Guid.NewGuid(), parsed.GetValue(description)!, parsed.GetValue(ioTimeout),
-                parsed.GetValue(watchdog), Sizes.Parse(parsed.GetValue(extent)!), parsed.GetValue(wipe), parsed.GetValue(wait),
+                parsed.GetValue(watchdog), parsed.GetValue(extent)!, parsed.GetValue(wipe), parsed.GetValue(wait),
                 parsed.GetValue(oneHost), parsed.GetValue(homes),
                 command.Options.Where(option => parsed.GetResult(option) is { Implicit: false }).Select(option => option.Name).ToHashSet());
             DomainVerbs.Print(parsed, await StorageKinds.All.Single(one => one.Name == parsed.GetValue(kind)).CreateAsync(address, wanted));

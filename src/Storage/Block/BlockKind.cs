@@ -3,6 +3,7 @@ using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Block.Commands;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.Block;
 
@@ -40,8 +41,8 @@ sealed class BlockKind : IStorageKind
                 "--one-host applies only to file domains: on a LUN, leases coordinate the hosts, and any host may join. Omit it.");
         }
         var options = new DomainOptions(
-            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds, wanted.WatchdogTimeoutSeconds, wanted.ExtentBytes, wanted.Wipe,
-            wanted.Wait)
+            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds, wanted.WatchdogTimeoutSeconds, Sizes.Parse(wanted.ExtentSize),
+            wanted.Wipe, wanted.Wait)
         {
             Others = [.. (address.Devices ?? []).Select(LunAccess.PathOf)],
         };

@@ -25,7 +25,7 @@ sealed class ThinPlace(string group) : LocalPlace
     /// <summary>Creates a thin pool alongside the group's other volumes.</summary>
     public override async Task AdoptAsync(Adoption adoption, CancellationToken stop)
     {
-        var (yes, limit) = (adoption.Yes, adoption.PoolBytes);
+        var (yes, limit) = (adoption.Yes, adoption.PoolSize is { } size ? Sizes.Parse(size) : (long?)null);
         var plan = yes ? await ThinDomain.AdoptAsync(group, limit, stop) : await ThinDomain.PlanAsync(group, limit);
         var reply = new AdoptionReply($"{plan.Domain}", Adopted: yes || plan.IsDone, Written: yes && !plan.IsDone);
         Output.Say(adoption.Json, reply, Sentence(plan, yes));
