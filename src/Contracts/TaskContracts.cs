@@ -9,9 +9,10 @@ namespace OvirtSpm.Contracts;
 /// <param name="Result">What came of it, when it is done; null where only the journal remembers it.</param>
 /// <param name="Deleted">The same of a deletion.</param>
 /// <param name="Guest">Of work on a running guest.</param>
+/// <param name="Reason">Of the refusal, as in <see cref="ErrorReply"/>.</param>
 public sealed record TaskReply(
     string Task, string Kind, string Volume, string State, double Progress, bool CanCancel, string? Error = null, string? Code = null, VolumeReply? Result = null,
-    DeleteVolumeReply? Deleted = null, GuestProgress? Guest = null)
+    DeleteVolumeReply? Deleted = null, GuestProgress? Guest = null, string? Reason = null)
 {
     public bool HasEnded => State is "done" or "failed" or "cancelled";
 }

@@ -66,9 +66,11 @@ public sealed record CheckVolumeRequest(string Volume) : IPoolRequest<CheckRepor
 /// <param name="Preallocate">Take all of its space now. Raw volumes of a LUN always do.</param>
 /// <param name="Adopt">Domains on files only: a file on the SPM's host that becomes the volume as it is, and is no more where it was.</param>
 /// <param name="Now">Domains of thin volumes only: do not wait until the template, <paramref name="Parent"/>, was fetched.</param>
+/// <param name="Unique">Refuse the creation if another volume has this alias.</param>
 public sealed record CreateVolumeRequest(
     string Volume, string? Image, long VirtualSizeBytes, string Format, string? Alias, bool NoZero = false, string? Request = null, string? Parent = null,
-    string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false) : IPoolRequest<VolumeReply>, ITaskRequest
+    string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false, bool Unique = false)
+    : IPoolRequest<VolumeReply>, ITaskRequest
 {
     string ITaskRequest.Kind => Source is null ? "create" : "copy";
 
@@ -177,7 +179,10 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 /// <param name="Request">As in <see cref="CreateVolumeRequest"/>.</param>
 /// <param name="Wipe">Overwrite it with zeros first.</param>
 /// <param name="Discard">Tell the storage that the contents are not needed any more, behind the zeros.</param>
-public sealed record DeleteVolumeRequest(string Volume, string? Request = null, bool Wipe = false, bool Discard = false) : IPoolRequest<DeleteVolumeReply>, ITaskRequest
+/// <param name="WithSnapshots">Also delete the volumes below it, down to a template or a volume that another one depends on.</param>
+public sealed record DeleteVolumeRequest(
+    string Volume, string? Request = null, bool Wipe = false, bool Discard = false, bool WithSnapshots = false)
+    : IPoolRequest<DeleteVolumeReply>, ITaskRequest
 {
     string ITaskRequest.Kind => "delete";
 

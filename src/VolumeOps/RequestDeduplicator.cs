@@ -39,7 +39,7 @@ sealed class RequestDeduplicator(OperationJournal journal)
             }
             else if (refused.TryGetValue(id, out var before))
             {
-                throw new Refusal(before.Code, before.Message);
+                throw new Refusal(before.Code, before.Message) { Reason = before.Reason };
             }
             else
             {

@@ -31,6 +31,35 @@ public sealed class VerbTests
     }
 
     [Fact]
+    public async Task A_unique_alias_is_refused_to_a_second_volume_but_not_to_a_repeated_request()
+    {
+        using var share = await TestShare.CreateAsync();
+        var spm = await share.LeadAsync();
+        var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 8 * MiB, "raw", "db", Unique: true);
+        await spm.AskAsync(request);
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(request with { Volume = $"{Guid.NewGuid()}" }));
+        Assert.Equal((RefusalCode.Conflict, "ALIAS_IN_USE"), (refused.Code, refused.Reason));
+        Assert.Equal(request.Volume, (await spm.AskAsync(request)).Volume);
+    }
+
+    [Fact]
+    public async Task A_disk_is_deleted_with_its_snapshots_and_its_template_stays()
+    {
+        using var share = await TestShare.CreateAsync();
+        var spm = await share.LeadAsync();
+        var template = await spm.CreateAsync();
+        await spm.AskAsync(new VolumeChange.Share { Volume = template.Volume });
+        await spm.CreateAsync(template.Volume, alias: "db");
+        await spm.AskAsync(new VolumeChange.Freeze("monday") { Volume = "db" });
+        await spm.AskAsync(new VolumeChange.Freeze("tuesday") { Volume = "db" });
+
+        await spm.AskAsync(new DeleteVolumeRequest("db", Wipe: true, WithSnapshots: true));
+        Assert.Equal(template.Volume, Assert.Single(await share.ListAsync()).Volume);
+        Assert.Empty(await share.GarbageAsync());
+    }
+
+    [Fact]
     public async Task A_raw_disk_is_sparse_and_takes_its_space_when_asked_to()
     {
         using var share = await TestShare.CreateAsync();

@@ -35,6 +35,29 @@ public class VolumeTests(BtrfsDisk disk)
     }
 
     [Fact]
+    public async Task A_unique_alias_is_refused_to_a_second_volume_but_not_to_a_repeated_request()
+    {
+        await using var pool = await disk.OwnAsync();
+        var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 64 << 20, "raw", "db", Unique: true);
+        await pool.Pool.AskAsync(request);
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => pool.Pool.AskAsync(request with { Volume = $"{Guid.NewGuid()}" }));
+        Assert.Equal((RefusalCode.Conflict, "ALIAS_IN_USE"), (refused.Code, refused.Reason));
+        Assert.Equal(request.Volume, (await pool.Pool.AskAsync(request)).Volume);
+    }
+
+    [Fact]
+    public async Task Deleting_with_snapshots_keeps_the_volume_that_it_was_created_from()
+    {
+        await using var pool = await disk.OwnAsync();
+        var origin = await pool.CreateAsync("db");
+        await pool.CreateAsync("copy", parent: "db");
+
+        await pool.Pool.AskAsync(new DeleteVolumeRequest("copy", WithSnapshots: true));
+        Assert.Equal(origin.Volume, Assert.Single(await pool.Pool.AskAsync(new ListVolumesRequest())).Volume);
+    }
+
+    [Fact]
     public async Task A_volume_is_snapshotted_resized_renamed_and_deleted_while_others_stay()
     {
         await using var pool = await disk.OwnAsync();

@@ -29,7 +29,8 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
         {
             throw new OperationCanceledException($"task {task.Task} was cancelled and rolled back");
         }
-        return task.Error is { } why ? throw new Refusal(Enum.TryParse<RefusalCode>(task.Code, out var code) ? code : RefusalCode.Unavailable, why) : task;
+        var code = Enum.TryParse<RefusalCode>(task.Code, out var known) ? known : RefusalCode.Unavailable;
+        return task.Error is { } why ? throw new Refusal(code, why) { Reason = task.Reason } : task;
     }
 
     async Task<TaskReply> FollowAsync(TaskReply task)

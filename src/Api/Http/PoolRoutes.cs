@@ -25,9 +25,17 @@ static class PoolRoutes
         new(Post, "/volumes/{volume}/extend", Role.Operator, (string volume, ExtendVolumeRequest request) =>
             request with { Volume = volume }),
         new(Post, "/volumes/{volume}/changes", Role.Operator, (string volume, VolumeChange change) => change with { Volume = volume }),
-        new PoolRoute(Delete, "/volumes/{volume}", Role.Operator, (string volume, string? request, bool? wipe, bool? discard) =>
-            new DeleteVolumeRequest(volume, request, wipe ?? false, discard ?? false))
-            .Sending<DeleteVolumeRequest>(it => new { it.Volume, it.Wipe, Discard = it.Discard ? "true" : null, it.Request }),
+        new PoolRoute(Delete, "/volumes/{volume}", Role.Operator,
+            (string volume, string? request, bool? wipe, bool? discard, bool? withSnapshots) =>
+                new DeleteVolumeRequest(volume, request, wipe ?? false, discard ?? false, withSnapshots ?? false))
+            .Sending<DeleteVolumeRequest>(it => new
+            {
+                it.Volume,
+                it.Wipe,
+                Discard = it.Discard ? "true" : null,
+                WithSnapshots = it.WithSnapshots ? "true" : null,
+                it.Request,
+            }),
         // The node reads the named source with its own privileges.
         new(Post, "/templates", Role.Admin, (AddTemplateRequest request) => request),
         new PoolRoute(Post, "/templates/{template}/fetch", Role.Operator, (string template, string? request) =>

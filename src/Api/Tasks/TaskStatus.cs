@@ -32,5 +32,7 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? Fixed)
         ? this with { State = "cancelled" }
         : Failed(Refusal.Unavailable("it was interrupted; its partial work is rolled back. Try again."));
 
-    public TaskReply Reply() => new(Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && Fixed is null, Error?.Message, Error?.Code.ToString(), Result, Deleted);
+    public TaskReply Reply() => new(
+        Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && Fixed is null, Error?.Message, Error?.Code.ToString(),
+        Result, Deleted, Reason: Error?.Reason);
 }

@@ -21,18 +21,35 @@ static class SnapshotVerbs
     public static string NameOfNow() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
 
     /// <returns>The volumes that 'snapshot create' left below a disk, the newest first; none where that cannot be read.</returns>
-    public static async Task<IReadOnlyList<string>> NamesAsync(IStoragePool pool, string volume)
+    public static async Task<IReadOnlyList<SnapshotReply>> BelowAsync(IStoragePool pool, string volume)
     {
         try
         {
             var below = (await pool.AskAsync(new ListSnapshotsRequest(volume))).Snapshots;
             // A parent that was created by hand goes by its own name, and is nobody's leftover.
             return below is [var newest, ..] && (await pool.AskAsync(new GetVolumeRequest(newest.Volume))).Alias?.Contains('@') == true
-                ? [.. below.Select(one => $"{one.Volume} ('{one.Name}')")] : [];
+                ? below : [];
         }
         catch (Refusal)
         {
             return [];
+        }
+    }
+
+    /// <summary>Lists the snapshots that remain of a deleted disk.</summary>
+    /// <param name="wereIncluded">The request was to delete them too.</param>
+    public static async Task ReportKeptAsync(IStoragePool pool, IReadOnlyList<SnapshotReply> snapshots, bool wereIncluded)
+    {
+        if (wereIncluded && snapshots is not [])
+        {
+            var left = (await pool.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume).ToHashSet();
+            snapshots = [.. snapshots.Where(one => left.Contains(one.Volume))];
+        }
+        if (snapshots is [var newest, ..])
+        {
+            var names = string.Join(", ", snapshots.Select(one => $"{one.Volume} ('{one.Name}')"));
+            await Console.Error.WriteLineAsync(PlainText.Line($"spm: its snapshots are kept: {names}. "
+                + $"'spm volume delete --with-snapshots {newest.Volume}' deletes those that no other volume depends on."));
         }
     }
 

@@ -38,20 +38,18 @@ static class VolumeVerbs
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
         {
             var (zero, tell) = (parsed.GetValue(wipe), parsed.GetValue(discard));
-            var snapshots = parsed.GetValue(json) ? [] : await SnapshotVerbs.NamesAsync(pool, parsed.GetValue(reference)!);
+            var snapshots = parsed.GetValue(json) ? [] : await SnapshotVerbs.BelowAsync(pool, parsed.GetValue(reference)!);
+            var asked = new DeleteVolumeRequest(parsed.GetValue(reference)!, id, zero, tell, parsed.GetValue(withSnapshots));
             var deleted = await Named(id, () => TerminalProgress.RunAsync(
-                "emptying", parsed.GetValue(json) || parsed.GetValue(lun) is not null || !(zero || tell), progress => pool.AskAsync(new DeleteVolumeRequest(parsed.GetValue(reference)!, id, zero, tell), progress)));
+                "emptying", parsed.GetValue(json) || parsed.GetValue(lun) is not null || !(zero || tell),
+                progress => pool.AskAsync(asked, progress)));
             Say(parsed, deleted, $"deleted {Typed(parsed, deleted.Volume)}, {SizeText.Format(deleted.FreedBytes)} freed");
-            if (snapshots is [_, ..])
-            {
-                await Console.Error.WriteLineAsync(PlainText.Line(
-                    $"spm: its snapshots are kept: {string.Join(", ", snapshots)}. Delete them in this order to free their space."));
-            }
+            await SnapshotVerbs.ReportKeptAsync(pool, snapshots, asked.WithSnapshots);
             foreach (var device in deleted.NotDiscarded ?? [])
             {
                 await Console.Error.WriteLineAsync($"spm: {device} does not support discard: the space is free in the pool, but the storage still keeps it allocated");
             }
-        }, request, wipe, discard),
+        }, request, wipe, discard, withSnapshots),
         ActivationVerbs.Activate(),
         ActivationVerbs.Check(),
         ActivationVerbs.HandOver(),
@@ -80,6 +78,10 @@ static class VolumeVerbs
     static readonly Option<bool> discard = new("--discard")
     {
         Description = "discard the volume's blocks, so that a thin LUN can reclaim the space",
+    };
+    static readonly Option<bool> withSnapshots = new("--with-snapshots")
+    {
+        Description = "also delete the volumes below it, except templates and volumes that another volume depends on",
     };
     static readonly Argument<string> newSize = new("size") { Description = "virtual size, e.g. 20G, or an increment, e.g. +5G" };
     static readonly Option<int?> generation = new("--generation")
@@ -186,6 +188,7 @@ static class VolumeVerbs
             Description = "with a template as --parent: do not wait for the fetch; the volume reads missing data from the template's "
                 + "source (domains of thin volumes)",
         };
+        var unique = new Option<bool>("--unique") { Description = "refuse to create the volume if another volume has its alias" };
         var from = new Option<string>("--from") { Description = "start with a full copy of this volume" };
         return Verb("create", "Create an empty volume, a snapshot, a disk from a template, or a copy.", [name], writes: true, parsed =>
         {
@@ -210,7 +213,9 @@ static class VolumeVerbs
             }
             return Numbered(new CreateVolumeRequest(
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } bytes ? Sizes.Parse(bytes) : 0, shape,
-                parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(noZero), Request(parsed), Parent: below, Source: source, Preallocate: parsed.GetValue(whole), Adopt: file, Now: parsed.GetValue(now)), parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(count) is null ? null : 1);
+                parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(noZero), Request(parsed), Parent: below, Source: source,
+                Preallocate: parsed.GetValue(whole), Adopt: file, Now: parsed.GetValue(now), Unique: parsed.GetValue(unique)),
+                parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(count) is null ? null : 1);
         }, async (pool, parsed, asked, stop) =>
         {
             var asJson = parsed.GetValue(json);
@@ -234,7 +239,7 @@ static class VolumeVerbs
             Output.Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{made.Format}, {SizeText.Format(made.VirtualSizeBytes)}, {SizeText.Format(made.AllocatedBytes)} allocated"));
             VolumeOutput.WarnOfNamesakes(made);
-        }, count, size, format, alias, uuid, noZero, whole, parent, now, from, adopt, request);
+        }, count, size, format, alias, unique, uuid, noZero, whole, parent, now, from, adopt, request);
     }
 
     static CreateVolumeRequest Numbered(CreateVolumeRequest request, string? name, int? number) => name is null || number is null ? request : request with { Alias = $"{name}{number}" };

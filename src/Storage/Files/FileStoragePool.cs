@@ -11,6 +11,7 @@ sealed class FileStoragePool : LeadingPool
     readonly FileWork work;
     readonly FileCreation creation;
     readonly FileRemoval removal;
+    readonly DiskRemoval disks;
 
     /// <param name="imager">Makes and changes images in the files of <paramref name="space"/>.</param>
     public FileStoragePool(
@@ -20,6 +21,7 @@ sealed class FileStoragePool : LeadingPool
         (this.term, this.membership) = (term, membership);
         removal = new FileRemoval(term, () => work!);
         work = new FileWork(term, space, uses, membership) { Remove = volume => removal.DeleteAsync(volume) };
+        disks = new DiskRemoval(work, (volume, asked, id, progress) => removal.DeleteAsync(volume, id, asked.Wipe, progress));
         creation = new FileCreation(term, work, imager, choice, clock);
         var images = new ImageChanges(work, imager, GrowthPolicy.Default);
         var live = new LiveOperations(
@@ -83,13 +85,7 @@ sealed class FileStoragePool : LeadingPool
 
     Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest asked, IProgress<double>? progress, CancellationToken stop) =>
         Requests.AskAsync(
-        asked.Request, OperationKind.Remove, async id =>
-        {
-            var volume = term.Volumes.Find(asked.Volume);
-            using var locked = work.LockLeaving(volume);
-            await RefuseBusyAsync(work, volume);
-            return await removal.DeleteAsync(volume, id, asked.Wipe, progress);
-        },
+        asked.Request, OperationKind.Remove, id => disks.DeleteAsync(asked, id, progress),
         gone => Task.FromResult(new DeleteVolumeReply($"{gone}", 0, 0)));
 
     async Task<SpaceReply> SetSpaceAsync(SpaceRequest request)

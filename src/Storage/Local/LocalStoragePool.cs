@@ -23,6 +23,7 @@ sealed class LocalStoragePool : IWorkingPool
     readonly ILocalStore store;
     readonly LocalPorts ports;
     readonly VolumeLocks locks = new();
+    readonly AliasClaims aliases = new();
     readonly LocalSpace space;
     readonly LocalContents contents;
     readonly LocalCreation creation;
@@ -161,7 +162,10 @@ sealed class LocalStoragePool : IWorkingPool
 
     async Task<VolumeReply> CreateAsync(CreateVolumeRequest request, ImageOrigin? outside, IProgress<double>? progress, CancellationToken stop)
     {
-        var made = await creation.CreateAsync(request, outside, RefuseBadAlias, progress ?? new Progress<double>(), stop);
+        var made = await aliases.CreateAsync(
+            request, async uuid => await store.FindAsync(uuid) is not null,
+            async alias => (await store.ListAsync()).Where(volume => volume.Notes.Alias == alias).Select(volume => volume.Uuid),
+            () => creation.CreateAsync(request, outside, RefuseBadAlias, progress ?? new Progress<double>(), stop));
         return Introduce(made, await store.ListAsync());
     }
 

@@ -10,6 +10,7 @@ namespace OvirtSpm.VolumeOps.Terms;
 abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFence fence, TimeProvider clock) : ILeadingPool
 {
     readonly GrantChanges grants = new(area, fence, clock);
+    readonly AliasClaims aliases = new();
     Parts parts = null!;
 
     /// <summary>The types of the requests that it answers.</summary>
@@ -99,18 +100,6 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             handlers);
     }
 
-    /// <summary>Call while the volume is locked for its removal.</summary>
-    protected static async Task RefuseBusyAsync(ImageWork work, VolumeInfo volume)
-    {
-        await LiveMarks.RefuseInWorkAsync(work, volume);
-        if (work.IsMerging(volume))
-        {
-            // Half of it may be in its parent, which would be unreadable without it.
-            throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and will be deleted by the merge. "
-                + "'spm journal show' shows what the merge is waiting for.");
-        }
-    }
-
     protected abstract VolumeInfo? Find(Guid volume);
 
     protected abstract IEnumerable<VolumeInfo> Called(string alias);
@@ -127,7 +116,11 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     Task<VolumeReply> CreateOnceAsync(
         CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
         Requests.AskAsync(
-            request.Request, OperationKind.Create, async id => Introduce(await CreateAsync(request, id, origin, progress, stop)),
+            request.Request, OperationKind.Create,
+            async id => Introduce(await aliases.CreateAsync(
+                request, uuid => Task.FromResult(Find(uuid) is { Tags.Initializing: false }),
+                alias => Task.FromResult(Called(alias).Select(volume => volume.Uuid)),
+                () => CreateAsync(request, id, origin, progress, stop))),
             CreatedBefore);
 
     Task<VolumeReply> CreatedBefore(Guid volume) =>

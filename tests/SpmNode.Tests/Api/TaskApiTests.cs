@@ -94,6 +94,18 @@ public sealed class TaskApiTests
     }
 
     [Fact]
+    public async Task A_failed_task_passes_on_the_reason_of_its_refusal()
+    {
+        var tasks = new ScriptedTasks();
+        await using var served = await ServedNode.StartAsync(new ScriptedNode { Tasks = tasks });
+        await using var client = new NodeClient(served.Url);
+        tasks.Work.SetException(new Refusal(RefusalCode.Conflict, "the alias is in use") { Reason = "ALIAS_IN_USE" });
+        var copy = new CreateVolumeRequest("v", null, 0, "cow", "db", Request: Id, Source: "other", Unique: true);
+
+        Assert.Equal("ALIAS_IN_USE", (await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(copy, new Seen(_ => { })))).Reason);
+    }
+
+    [Fact]
     public async Task A_deletion_that_empties_is_followed_and_not_cancelled()
     {
         var tasks = new ScriptedTasks();

@@ -22,6 +22,7 @@ sealed class BlockStoragePool : LeadingPool
     readonly VolumeExtension extension;
     readonly VolumeRemoval removal;
     readonly VolumeGroupWork work;
+    readonly DiskRemoval disks;
     readonly ILogger log;
     readonly TimeProvider clock;
     volatile SeenSpace? space;
@@ -35,6 +36,7 @@ sealed class BlockStoragePool : LeadingPool
         var devices = new DeviceAddition(term, choice);
         removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync, (what, bytes) => new WorkProgress(what, bytes, clock, log.Say).Add);
         work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal);
+        disks = new DiskRemoval(work, RemoveAsync);
         creation = new VolumeCreation(
             term, maps, () => membership.Generation, imager, removal, work, GrowthPolicy.Default, choice, clock, membership.Identity.Name);
         extension = new VolumeExtension(term, maps, () => membership.Generation, imager, WriterOfAsync)
@@ -52,7 +54,7 @@ sealed class BlockStoragePool : LeadingPool
             new ExtendRawRule(term, maps, extension),
         ];
         var garbage = new GarbageCollection(
-            term, Leases, maps, membership, volume => DeleteAsync(volume, id: null, wipe: false), images.TidyRolesAsync, log);
+            term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
         var handlers = LunReader
             .HandlersOf(() => Task.FromResult(term.Volumes.View()), () => Task.FromResult(term.Domain), () => term.Domain.Lun)
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
@@ -105,18 +107,15 @@ sealed class BlockStoragePool : LeadingPool
 
     Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest request, IProgress<double>? progress, CancellationToken stop) =>
         Requests.AskAsync(
-        request.Request, OperationKind.Remove, id => DeleteAsync(request.Volume, id, request.Wipe, request.Discard, progress),
+        request.Request, OperationKind.Remove, id => disks.DeleteAsync(request, id, progress),
         volume => Task.FromResult(new DeleteVolumeReply(volume.ToString(), 0, term.Volumes.Group.Seqno)));
 
     async Task<GuardReply> GuardAsync(bool? wanted) => wanted is { } on
         ? await GuardSetting.SetAsync(term, on, membership.StrangersOnDiskAsync) : DomainGuard.Describe(term.Domain, term.Volumes.Group);
 
-    async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id, bool wipe, bool discard = false, IProgress<double>? progress = null)
+    async Task<DeleteVolumeReply> RemoveAsync(VolumeInfo volume, DeleteVolumeRequest request, RequestId? id, IProgress<double>? progress)
     {
-        var volume = term.Volumes.Find(reference);
-        using var locked = work.LockLeaving(volume);
-        await RefuseBusyAsync(work, volume);
-        var deleted = await removal.DeleteAsync(volume.Name, id, wipe, discard, progress);
+        var deleted = await removal.DeleteAsync(volume.Name, id, request.Wipe, request.Discard, progress);
         await new ImageLabels(work).ChildLeftAsync(volume.Parent);
         return deleted;
     }

@@ -1,0 +1,110 @@
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>Removes one locked volume from the storage.</summary>
+delegate Task<DeleteVolumeReply> RemoveVolume(VolumeInfo volume, DeleteVolumeRequest request, RequestId? id, IProgress<double>? progress);
+
+/// <summary>Deletes a volume and, on request, its snapshots: one ordinary deletion each, from the top down.</summary>
+/// <remarks>
+/// An interruption leaves a shorter, intact chain. The request id is recorded with the top volume, so a repeated request deletes
+/// nothing more (R24), even if its alias has since been given to another disk.
+/// </remarks>
+sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
+{
+    public async Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest request, RequestId? id = null, IProgress<double>? progress = null)
+    {
+        var top = work.Find(request.Volume);
+        List<VolumeInfo> snapshots;
+        DeleteVolumeReply total;
+        IProgress<double>? Step(int index) => progress is null ? null : new StepProgress(progress, index, snapshots.Count + 1);
+        using (work.LockLeaving(top))
+        {
+            await RefuseBusyAsync(top);
+            snapshots = request.WithSnapshots ? SnapshotsOf(top) : [];
+            await RefuseActiveAsync(top, snapshots);
+            total = await remove(top, request, id, Step(0));
+        }
+        foreach (var (index, snapshot) in snapshots.Index())
+        {
+            try
+            {
+                using var locked = work.LockLeaving(snapshot);
+                // It was not locked in between: it may have become a template, or the parent of a new volume.
+                if (work.Find(snapshot.Uuid) is not { } now || !BelongsOnlyTo(top, now, child: null))
+                {
+                    break;
+                }
+                await RefuseBusyAsync(now);
+                total = Sum(total, await remove(now, request, null, Step(index + 1)));
+            }
+            catch (Refusal refused)
+            {
+                throw new Refusal(refused.Code, $"volume {top.Name} was deleted, but the deletion of its snapshots stopped: "
+                    + $"{refused.Message} Continue with 'spm volume delete --with-snapshots {snapshot.Name}'.") { Reason = refused.Reason };
+            }
+        }
+        return total;
+    }
+
+    /// <returns>The newest first.</returns>
+    List<VolumeInfo> SnapshotsOf(VolumeInfo top)
+    {
+        List<VolumeInfo> snapshots = [];
+        // Below a volume whose creation did not complete is the disk itself. One with children is refused, so there is no loop.
+        if (top.Tags.Initializing || work.ChildrenOf(top).Count > 0)
+        {
+            return snapshots;
+        }
+        for (var upper = top; work.Find(upper.Parent) is { } lower && BelongsOnlyTo(top, lower, upper.Uuid); upper = lower)
+        {
+            snapshots.Add(lower);
+        }
+        return snapshots;
+    }
+
+    /// <param name="child">The only volume that may depend on it.</param>
+    bool BelongsOnlyTo(VolumeInfo top, VolumeInfo layer, Guid? child) =>
+        layer.Uuid != Guid.Empty && layer.Slot is { Role: not VolumeRole.Shared } slot && slot.Image == top.Slot?.Image
+        && work.ChildrenOf(layer).All(other => other.Uuid == child);
+
+    /// <summary>Refuses while the disk still exists, so that the same command can be repeated. Each deletion checks again.</summary>
+    async Task RefuseActiveAsync(VolumeInfo top, List<VolumeInfo> snapshots)
+    {
+        if (snapshots is [] || await work.UsersAsync(top) is not [])
+        {
+            return;
+        }
+        foreach (var snapshot in snapshots)
+        {
+            if (await work.UsersAsync(snapshot) is [var host, ..])
+            {
+                throw Refusal.Conflict($"volume {top.Name} was not deleted: its snapshot {snapshot.Name} is active on host id {host}. "
+                    + "Deactivate it there first.");
+            }
+        }
+    }
+
+    async Task RefuseBusyAsync(VolumeInfo volume)
+    {
+        await LiveMarks.RefuseInWorkAsync(work, volume);
+        if (work.IsMerging(volume))
+        {
+            // Half of it may be in its parent, which would be unreadable without it.
+            throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and will be deleted by the merge. "
+                + "'spm journal show' shows what the merge is waiting for.");
+        }
+    }
+
+    static DeleteVolumeReply Sum(DeleteVolumeReply total, DeleteVolumeReply next) => total with
+    {
+        FreedBytes = total.FreedBytes + next.FreedBytes,
+        Seqno = next.Seqno,
+        NotDiscarded = next.NotDiscarded is null ? total.NotDiscarded : [.. (total.NotDiscarded ?? []).Union(next.NotDiscarded)],
+    };
+
+    sealed class StepProgress(IProgress<double> whole, int index, int count) : IProgress<double>
+    {
+        public void Report(double value) => whole.Report((index + value) / count);
+    }
+}
