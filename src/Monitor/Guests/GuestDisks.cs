@@ -1,4 +1,3 @@
-using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
@@ -35,18 +34,17 @@ internal sealed class GuestDisks(
     /// <summary>Null when it is none of ours.</summary>
     public VolumeKey? VolumeOf(string nodeName) => OfNode(nodeName)?.Volume;
 
-    public void ThresholdPassed(QmpEvent happened)
+    public void ThresholdPassed(GuestEvent.ThresholdPassed happened)
     {
-        var data = happened.Data;
-        if (OfNode(data.Text("node-name") ?? "") is not { } disk)
+        if (OfNode(happened.Node) is not { } disk)
             return; // not ours, or not ours any more
         disk.ThresholdTouched = true;
         if (!disk.Attached)
             return; // its sizes are on their way, and it starts without a threshold
         instruments.ThresholdEvents.Add(1);
-        var (threshold, beyond) = (Math.Max(0, data.Number("write-threshold") ?? 0), Math.Max(0, data.Number("amount-exceeded") ?? 0));
+        var (threshold, beyond) = (Math.Max(0, happened.ThresholdBytes), Math.Max(0, happened.ExcessBytes));
         var end = threshold > long.MaxValue - beyond ? long.MaxValue : threshold + beyond;
-        Step(disk, new DiskInput.ThresholdPassed(end), happened.ArrivedTimestamp);
+        Step(disk, new DiskInput.ThresholdPassed(end), happened.Timestamp);
     }
 
     /// <returns>False when no disk of ours is under that node.</returns>

@@ -18,6 +18,9 @@ public sealed record GuestState(
     /// <summary>QEMU is connected, and has so far refused every query for its disks.</summary>
     public bool IsUnreadable { get; init; }
 
+    /// <inheritdoc cref="BlockLook.Files"/>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
     /// <inheritdoc cref="GuestDisks.Covered"/>
     public IReadOnlyList<VolumeKey> Covered { get; init; } = [];
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
@@ -67,10 +65,11 @@ public sealed partial class GuestWatch
         }, current, FinishResume);
     }
 
-    private void AskWhetherToResume(QmpSession current, IReadOnlyDictionary<VolumeKey, StorageVerdict> probed, TimeSpan began) => Begin(async () =>
+    private void AskWhetherToResume(IGuestSession current, IReadOnlyDictionary<VolumeKey, StorageVerdict> probed, TimeSpan began) =>
+        Begin(async () =>
     {
         var before = runChanges;
-        var (word, devices) = await AskRunAsync(current);
+        var (word, devices) = await current.RunStateAsync(stop);
         return () =>
         {
             var byError = devices.Any(HasFailed);
@@ -113,7 +112,7 @@ public sealed partial class GuestWatch
         }
     }
 
-    private void Resume(QmpSession current, ResumeVerdict verdict, bool byError, bool sameRun)
+    private void Resume(IGuestSession current, ResumeVerdict verdict, bool byError, bool sameRun)
     {
         switch (verdict)
         {
@@ -121,7 +120,7 @@ public sealed partial class GuestWatch
                 Begin(async () =>
                 {
                     var sent = Now;
-                    await current.ExecuteAsync("cont", null, stop);
+                    await current.ResumeAsync(stop);
                     return () =>
                     {
                         // The RESUME event says when; the reply to cont only says that QEMU heard.
@@ -162,7 +161,7 @@ public sealed partial class GuestWatch
         Begin(async () =>
         {
             var before = runChanges;
-            var (word, devices) = await AskRunAsync(current);
+            var (word, devices) = await current.RunStateAsync(stop);
             return () =>
             {
                 // Somebody may have continued or stopped it since the look.
@@ -174,24 +173,16 @@ public sealed partial class GuestWatch
         }, current, trouble => (killing, resumeTrouble) = (false, $"it was paused for too long, but could not be killed: {trouble}"));
     }
 
-    private void Quit(QmpSession current, TimeSpan stood)
+    private void Quit(IGuestSession current, TimeSpan stood)
     {
         killed = $"killed by its policy: it was paused on a storage error for {stood.TotalSeconds:0} s";
         instruments.Kills.Add(1);
         // R16: the requests that failed wait in the guest's device, not in the storage, so nothing has to drain.
         Begin(async () =>
         {
-            await current.ExecuteAsync("quit", null, stop);
+            await current.KillAsync(stop);
             return () => { };
         }, current, trouble => (killing, resumeTrouble) = (false, $"it was paused for too long, but could not be killed: {trouble}"));
-    }
-
-    private async Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> AskRunAsync(QmpSession current)
-    {
-        var status = current.ExecuteAsync("query-status", null, stop).AsTask();
-        var devices = current.ExecuteAsync("query-block", null, stop).AsTask();
-        await Task.WhenAll(status, devices);
-        return ((await status).Text("status") ?? "unknown", BlockLook.ReadDevices(await devices));
     }
 
     private static bool HasFailed(DeviceStatus device) => device.IoStatus == "failed";

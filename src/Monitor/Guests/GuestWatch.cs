@@ -13,7 +13,7 @@ namespace OvirtSpm.Monitor.Guests;
 /// </remarks>
 public sealed partial class GuestWatch
 {
-    private readonly QmpConnection connection;
+    private readonly IGuestMonitor connection;
     private readonly GuestDisks disks;
     private readonly GuestWatchOptions options;
     private readonly TimeProvider clock;
@@ -24,7 +24,7 @@ public sealed partial class GuestWatch
 
     private CancellationToken stop;
     private ITimer? lookTimer;
-    private volatile QmpSession? session;
+    private volatile IGuestSession? session;
     private long sessions, runChanges;
     private bool looked, looking, lookAgain;
     private BlockLook? lastLook;
@@ -37,11 +37,20 @@ public sealed partial class GuestWatch
     public GuestWatch(
         IQmpTransport transport, Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, IStorageProbe storage, GrowthRule policy,
         TimeProvider clock, MonitorInstruments instruments, GuestWatchOptions? options = null)
+        : this(
+            Monitor(transport, options ?? GuestWatchOptions.Default, clock), findVolume, requests, storage, policy, clock, instruments,
+            options)
+    {
+    }
+
+    public GuestWatch(
+        IGuestMonitor monitor, Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, IStorageProbe storage,
+        GrowthRule policy, TimeProvider clock, MonitorInstruments instruments, GuestWatchOptions? options = null)
     {
         this.options = options ?? GuestWatchOptions.Default;
-        (this.storage, this.clock, this.instruments, name) = (storage, clock, instruments, transport.Name);
+        (this.storage, this.clock, this.instruments, name) = (storage, clock, instruments, monitor.Name);
         pause = new(this.options.Pauses);
-        connection = new(transport, this.options.Limits, this.options.Reconnect, clock);
+        connection = monitor;
         connection.Changed += () => Post(static () => { });
         disks = new(findVolume, requests, policy, clock, instruments, this.options, Post, SetThreshold, Resume);
         state = new(name, false, runStatus, connection.Trouble, 0, [], pause.Policy, false);
@@ -93,7 +102,13 @@ public sealed partial class GuestWatch
     });
 
     /// <summary>For the session of this moment; null while there is none.</summary>
-    public GuestOrders? Orders => session is { } current ? new(current) : null;
+    public GuestOrders? Orders => session?.Orders;
+
+    /// <inheritdoc cref="Orders"/>
+    public IGuestSession? Session => session;
+
+    private static QmpMonitor Monitor(IQmpTransport transport, GuestWatchOptions options, TimeProvider clock) =>
+        new(transport.Name, new(transport, options.Limits, options.Reconnect, clock));
 
     private void Post(Action action) => queue.Writer.TryWrite(action);
 
@@ -105,6 +120,7 @@ public sealed partial class GuestWatch
         {
             VirtualBytes = disks.VirtualBytes,
             Covered = disks.Covered,
+            Files = lastLook?.Files ?? [],
             IsUnreadable = session is not null && !looked && lookTrouble.Length > 0,
         };
         Changed?.Invoke(state);
@@ -117,7 +133,7 @@ public sealed partial class GuestWatch
             Post(() => Begin(opened));
             try
             {
-                await foreach (var happened in opened.Events.ReadAllAsync(stop))
+                await foreach (var happened in opened.EventsAsync(stop))
                     Post(() => Take(opened, happened));
             }
             catch (QmpSessionException ended)
@@ -130,7 +146,7 @@ public sealed partial class GuestWatch
         }
     }
 
-    private void Begin(QmpSession opened)
+    private void Begin(IGuestSession opened)
     {
         (session, looked, looking, lookAgain, lookTrouble) = (opened, false, false, false, "");
         lastLook = null;
@@ -140,7 +156,7 @@ public sealed partial class GuestWatch
         Look();
     }
 
-    private void Lose(QmpSession ended, string reason)
+    private void Lose(IGuestSession ended, string reason)
     {
         if (session != ended)
             return;
@@ -149,36 +165,29 @@ public sealed partial class GuestWatch
         disks.DetachAll($"the monitor connection was lost: {reason}");
     }
 
-    private void Take(QmpSession from, QmpEvent happened)
+    private void Take(IGuestSession from, GuestEvent happened)
     {
         if (session != from)
             return;
-        switch (happened.Name)
+        switch (happened)
         {
-            case "BLOCK_WRITE_THRESHOLD":
-                disks.ThresholdPassed(happened);
+            case GuestEvent.ThresholdPassed passed:
+                disks.ThresholdPassed(passed);
                 break;
-            case "BLOCK_IO_ERROR":
+            case GuestEvent.IoError error:
                 runChanges++;
-                // werror=report and ignore do not stop the guest: it was told of the error, there is nothing to continue.
-                if (happened.Data.Flag("nospace") && happened.Data.Text("action") == "stop"
-                    && !disks.NoSpace(happened.Data.Text("node-name") ?? "", happened.ArrivedTimestamp))
+                if (error.PausedForSpace && !disks.NoSpace(error.Node, error.Timestamp))
                     Look(); // a disk plugged in since the last look
                 break;
-            case "RESUME":
+            case GuestEvent.Resumed:
                 (runChanges, runStatus, resumeTrouble, pause) = (runChanges + 1, "running", "", pause.Interrupted());
                 disks.Resumed();
                 break;
-            case "STOP":
+            case GuestEvent.Paused:
                 runChanges++;
                 Look();
                 break;
-            // The graph may have changed: snapshots, merges, mirrors, disks pulled out.
-            case "BLOCK_JOB_COMPLETED" or "BLOCK_JOB_CANCELLED" or "BLOCK_JOB_READY" or "DEVICE_DELETED":
-                Look();
-                break;
-            // The job is dismissed: after a stream, the nodes can be read again.
-            case "JOB_STATUS_CHANGE" when happened.Data.Text("status") == "null":
+            case GuestEvent.DisksChanged:
                 Look();
                 break;
         }
@@ -201,7 +210,7 @@ public sealed partial class GuestWatch
             var (before, began, last) = (runChanges, Now, lastLook);
             try
             {
-                var look = await BlockLook.TakeAsync(current, last, stop);
+                var look = await current.LookAsync(last, stop);
                 return () => Seen(look, began, before == runChanges);
             }
             catch (QmpCommandException refused) when (refused.ErrorClass == "CommandNotFound")
@@ -250,11 +259,7 @@ public sealed partial class GuestWatch
         var node = disk.NodeName;
         Begin(async () =>
         {
-            await current.ExecuteAsync("block-set-write-threshold", json =>
-            {
-                json.WriteString("node-name", node);
-                json.WriteNumber("write-threshold", offsetBytes);
-            }, stop);
+            await current.SetThresholdAsync(node, offsetBytes, stop);
             return () => disks.ThresholdSet(disk, offsetBytes);
         }, current, trouble =>
         {
@@ -264,7 +269,7 @@ public sealed partial class GuestWatch
     }
 
     /// <summary>Begins a conversation with QEMU; what it returns is done by the loop, if the session is still the same then.</summary>
-    private async void Begin(Func<Task<Action>> talk, QmpSession current, Action<string> fail)
+    private async void Begin(Func<Task<Action>> talk, IGuestSession current, Action<string> fail)
     {
         Action then;
         try

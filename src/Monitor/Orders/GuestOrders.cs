@@ -10,8 +10,17 @@ public sealed record BlockJob(string Id, string Type, string Status, string IoSt
 /// <summary>Commands to one QEMU, over the connection of its watch. None is cancelled: its outcome would be unknown.</summary>
 /// <exception cref="QmpCommandException">QEMU refused.</exception>
 /// <exception cref="QmpSessionException">The session is over or slow; the command may have taken effect.</exception>
-public sealed class GuestOrders(QmpSession session)
+public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> execute)
 {
+    public GuestOrders(QmpSession session)
+        : this((command, arguments) => session.ExecuteAsync(command, arguments is not { } given ? null : json =>
+        {
+            foreach (var member in given.EnumerateObject())
+                member.WriteTo(json);
+        }, CancellationToken.None).AsTask())
+    {
+    }
+
     private static readonly JsonSerializerOptions Names = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.KebabCaseLower,
@@ -19,11 +28,8 @@ public sealed class GuestOrders(QmpSession session)
     };
 
     /// <param name="arguments">Its members, as QMP spells them: <c>NodeName</c> becomes <c>node-name</c>.</param>
-    public async Task<JsonElement> RunAsync(string command, object? arguments = null) => await session.ExecuteAsync(command, arguments is null ? null : json =>
-    {
-        foreach (var member in JsonSerializer.SerializeToElement(arguments, Names).EnumerateObject())
-            member.WriteTo(json);
-    }, CancellationToken.None);
+    public Task<JsonElement> RunAsync(string command, object? arguments = null) =>
+        execute(command, arguments is null ? null : JsonSerializer.SerializeToElement(arguments, Names));
 
     /// <summary>For what may be done already, or whose effect the caller looks for anyway.</summary>
     /// <returns>False: QEMU refused.</returns>

@@ -1,0 +1,16 @@
+namespace OvirtSpm.Monitor.Guests;
+
+/// <summary>Port: the source of sessions with one guest, which is its QMP socket or libvirt.</summary>
+public interface IGuestMonitor
+{
+    string Name { get; }
+
+    /// <summary>Why there is no session now; empty while there is one.</summary>
+    string Trouble { get; }
+
+    /// <summary>Raised when <see cref="Trouble"/> has changed; must not block.</summary>
+    event Action? Changed;
+
+    /// <summary>Each session is the caller's until it requests the next one. Ends only when stopped.</summary>
+    IAsyncEnumerable<IGuestSession> SessionsAsync(CancellationToken stop);
+}

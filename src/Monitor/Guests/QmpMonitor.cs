@@ -1,0 +1,87 @@
+using System.Runtime.CompilerServices;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Monitor.Guests;
+
+/// <summary>A guest that is watched through a QMP socket of its own.</summary>
+internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuestMonitor
+{
+    public string Name => name;
+
+    public string Trouble => connection.Trouble;
+
+    public event Action? Changed
+    {
+        add => connection.Changed += value;
+        remove => connection.Changed -= value;
+    }
+
+    public async IAsyncEnumerable<IGuestSession> SessionsAsync([EnumeratorCancellation] CancellationToken stop)
+    {
+        await foreach (var opened in connection.SessionsAsync(stop))
+            yield return new Session(opened);
+    }
+
+    private static GuestEvent? Translate(QmpEvent happened) => happened.Name switch
+    {
+        "BLOCK_WRITE_THRESHOLD" => new GuestEvent.ThresholdPassed(
+            happened.Data.Text("node-name") ?? "", happened.Data.Number("write-threshold") ?? 0,
+            happened.Data.Number("amount-exceeded") ?? 0, happened.ArrivedTimestamp),
+        // werror=report and ignore do not pause the guest, so there is nothing to resume.
+        "BLOCK_IO_ERROR" => new GuestEvent.IoError(
+            happened.Data.Text("node-name") ?? "", happened.Data.Flag("nospace") && happened.Data.Text("action") == "stop",
+            happened.ArrivedTimestamp),
+        "RESUME" => new GuestEvent.Resumed(),
+        "STOP" => new GuestEvent.Paused(),
+        "BLOCK_JOB_COMPLETED" or "BLOCK_JOB_CANCELLED" or "BLOCK_JOB_READY" or "DEVICE_DELETED" => new GuestEvent.DisksChanged(),
+        // The job is dismissed: after a stream, the nodes can be read again.
+        "JOB_STATUS_CHANGE" when happened.Data.Text("status") == "null" => new GuestEvent.DisksChanged(),
+        _ => null,
+    };
+
+    private sealed class Session(QmpSession qmp) : IGuestSession
+    {
+        public GuestOrders Orders => new(qmp);
+
+        public async IAsyncEnumerable<GuestEvent> EventsAsync([EnumeratorCancellation] CancellationToken stop)
+        {
+            await foreach (var happened in qmp.Events.ReadAllAsync(stop))
+                if (Translate(happened) is { } known)
+                    yield return known;
+        }
+
+        public ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop) => BlockLook.TakeAsync(qmp, last, stop);
+
+        public async Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop)
+        {
+            var status = qmp.ExecuteAsync("query-status", null, stop).AsTask();
+            var devices = qmp.ExecuteAsync("query-block", null, stop).AsTask();
+            await Task.WhenAll(status, devices);
+            return ((await status).Text("status") ?? "unknown", BlockLook.ReadDevices(await devices));
+        }
+
+        public async Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>
+            ((await qmp.ExecuteAsync("query-migrate", null, stop)).Text("status"),
+                (await qmp.ExecuteAsync("query-status", null, stop)).Text("status")) switch
+            {
+                (_, "inmigrate") => MigrationPhase.Incoming,
+                (_, "postmigrate") => MigrationPhase.Switching,
+                (_, "finish-migrate") => MigrationPhase.Sending,
+                ("completed", _) => MigrationPhase.Arrived,
+                (null or "none" or "failed" or "cancelled", _) => MigrationPhase.None,
+                _ => MigrationPhase.Sending,
+            };
+
+        public async Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) =>
+            await qmp.ExecuteAsync("block-set-write-threshold", json =>
+            {
+                json.WriteString("node-name", node);
+                json.WriteNumber("write-threshold", offsetBytes);
+            }, stop);
+
+        public async Task ResumeAsync(CancellationToken stop) => await qmp.ExecuteAsync("cont", null, stop);
+
+        public async Task KillAsync(CancellationToken stop) => await qmp.ExecuteAsync("quit", null, stop);
+    }
+}
