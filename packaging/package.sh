@@ -91,6 +91,10 @@ make_package() {
     mv "$stage/usr/share/zsh/site-functions" "$stage/usr/share/zsh/vendor-completions"
 
     cp "$root/packaging/spm-node.service" "$root/packaging/spm-local@.service" "$stage/usr/lib/systemd/system/"
+    install -D "$root/packaging/libvirt-hook" "$stage/etc/libvirt/hooks/qemu.d/spm"
+    install -D "$root/packaging/apparmor-libvirt-qemu" "$stage/etc/apparmor.d/abstractions/libvirt-qemu.d/ovirt-spm"
+    install -D "$root/packaging/tmpfiles.conf" "$stage/usr/lib/tmpfiles.d/ovirt-spm.conf"
+    (cd "$stage" && find etc -type f -printf '/%p\n' | LC_ALL=C sort) >"$stage/DEBIAN/conffiles"
     licences "$folder" >"$doc/copyright"
     gzip -9n <"$(compgen -G "$(packages)/microsoft.netcore.app.runtime.$rid/*/THIRD-PARTY-NOTICES.TXT" | tail -n 1)" >"$doc/dotnet-notices.gz"
     printf 'ovirt-spm (%s) unstable; urgency=medium\n\n  * The program as of this version; its history is in the repository.\n\n -- The ovirt-spm authors <ovirt-spm@localhost>  %s\n' \
@@ -98,12 +102,12 @@ make_package() {
     mkdir -p "$stage/usr/share/lintian/overrides" && cp "$root/packaging/lintian-overrides" "$stage/usr/share/lintian/overrides/ovirt-spm"
 
     find "$stage" -type d -exec chmod 755 {} + -o -type f -exec chmod 644 {} +
-    chmod 755 "$folder/spm" "$folder/createdump"
+    chmod 755 "$folder/spm" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm"
     cp "$root"/packaging/{postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
     sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$arch/; s/@QEMU@/$qemu/; s/@SIZE@/$(du -k -s --apparent-size "$stage/usr" | cut -f1)/" \
         "$root/packaging/control" >"$stage/DEBIAN/control"
     (cd "$stage" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$stage/DEBIAN/md5sums"
-    chmod 644 "$stage"/DEBIAN/{control,md5sums}
+    chmod 644 "$stage"/DEBIAN/{conffiles,control,md5sums}
 
     dpkg-deb --root-owner-group ${quick:+-Zgzip -z1} --build "$stage" "$output/ovirt-spm_${version}_$arch.deb" >/dev/null || exit 1
     rm -rf "$stage"

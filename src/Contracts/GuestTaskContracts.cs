@@ -72,6 +72,9 @@ public sealed record BackupExport(string Volume, string Image, string? Alias, lo
 [JsonDerivedType(typeof(Look), "look")]
 [JsonDerivedType(typeof(Abort), "abort")]
 [JsonDerivedType(typeof(Yield), "yield")]
+[JsonDerivedType(typeof(Expect), "expect")]
+[JsonDerivedType(typeof(Claim), "claim")]
+[JsonDerivedType(typeof(GiveWay), "give-way")]
 public abstract record PeerStep
 {
     /// <summary>Make the target of a move, and open it.</summary>
@@ -94,6 +97,16 @@ public abstract record PeerStep
     /// <param name="HasArrived">The other QEMU says so.</param>
     /// <param name="Quit">End the QEMU that is left here.</param>
     public sealed record Yield(IReadOnlyList<Guid> Disks, bool HasArrived, bool Quit) : PeerStep;
+
+    /// <summary>The sender has attached the disk as the destination of a migration.</summary>
+    public sealed record Expect(Guid Disk, Guid Volume, int Host) : PeerStep;
+
+    /// <summary>Stop writing the disks that were expected, all of them or none.</summary>
+    /// <param name="IsDestination">The sender has seen that its QEMU receives a migration.</param>
+    public sealed record Claim(IReadOnlyList<Guid> Disks, int Host, bool IsDestination) : PeerStep;
+
+    /// <summary>Detach the disk if nothing uses it.</summary>
+    public sealed record GiveWay(Guid Disk) : PeerStep;
 }
 
 /// <param name="Path">Of a move's target.</param>

@@ -9,6 +9,9 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>For programs, where one code has several causes, e.g. <c>VDI_IS_TEMPLATE</c>; null for most.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>Name of the host that is in the way; null for most.</summary>
+    public string? Host { get; init; }
+
     /// <summary>What came instead of an answer, when none did: the message is the caller's own, not the node's that was asked.</summary>
     public string? Silence { get; init; }
 

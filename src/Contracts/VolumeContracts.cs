@@ -215,4 +215,5 @@ public sealed record ActivateVolumeReply(
 public sealed record DiskReply(string Node, IReadOnlyList<string> BlockDevices, string Qemu, string Libvirt);
 
 /// <param name="Reason">For programs, where one code has several causes, e.g. <c>VDI_IS_TEMPLATE</c>.</param>
-public sealed record ErrorReply(string Error, string Code, string? Reason = null);
+/// <param name="Host">Name of the host that has the disk, with the reasons <c>IN_USE</c> and <c>HOST_DEAD</c>.</param>
+public sealed record ErrorReply(string Error, string Code, string? Reason = null, string? Host = null);

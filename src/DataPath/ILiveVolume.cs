@@ -31,6 +31,12 @@ interface ILiveVolume
     /// <exception cref="IOException">It is not done; ask again.</exception>
     Task TurnAsync(bool readOnly, long maximumBytes);
 
+    /// <summary>G4: holds every write until <see cref="TurnAsync"/> allows writing. Repeating it changes nothing.</summary>
+    /// <param name="current">Reads the present layout, which the writing host may extend.</param>
+    /// <param name="holdsReads">Reads wait, too: a QEMU that is resumed must not cache what another host still changes.</param>
+    /// <returns>False: this kind of device cannot hold requests.</returns>
+    Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads);
+
     /// <summary>Nothing new begins, and what was begun has returned; refused for a map that somebody has open.</summary>
     /// <param name="limit">How long to wait; the outcome says honestly whether that was enough.</param>
     Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit);

@@ -18,6 +18,13 @@ public sealed partial class VolumeExport
     /// <param name="current">Reads where the volume lies by now: the other host makes it grow.</param>
     public void StandBy(Func<Task<SegmentTable>> current) => (standby, mayTurn) = (standby ?? new Standby(current), true);
 
+    Task<bool> ILiveVolume.StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads)
+    {
+        StandBy(current);
+        standby!.HoldsReads = holdsReads;
+        return Task.FromResult(true);
+    }
+
     public async Task TurnAsync(bool readOnly, long maximumBytes)
     {
         Volatile.Write(ref this.maximumBytes, maximumBytes);
@@ -60,6 +67,8 @@ public sealed partial class VolumeExport
 
     sealed record Standby(Func<Task<SegmentTable>> Current)
     {
+        public bool HoldsReads { get; set; }
+
         public TaskCompletionSource Turned { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

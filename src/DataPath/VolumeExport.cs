@@ -110,6 +110,10 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     public async ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone)
     {
         metrics?.Requested(RequestKind.Read, buffer.Length);
+        if (standby is { HoldsReads: true } yielded)
+        {
+            await AwaitTurnAsync(yielded, gone);
+        }
         if (Refusal(offsetBytes, buffer.Length, AnnouncedBytes, NbdError.Invalid) is { } refused)
         {
             return Answer(refused);

@@ -16,6 +16,9 @@ sealed class GuestService(
     /// <summary>A threshold that no write passes.</summary>
     const long Never = long.MaxValue / 2;
 
+    /// <summary>libvirt has no event for <c>virsh blockresize</c> or an external snapshot.</summary>
+    static readonly TimeSpan LibvirtPoll = TimeSpan.FromSeconds(5);
+
     /// <summary>As for a file name. Percent-encoded, it still fits into a request line.</summary>
     const int LongestName = 255;
 
@@ -31,6 +34,9 @@ sealed class GuestService(
     /// <summary>Told of guests that stop for want of their storage, and go on.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
+    /// <summary>Null where guests are watched only through QMP sockets.</summary>
+    public ILibvirt? Libvirt { get; init; }
+
     public IReadOnlyList<GuestReply> Guests() => [.. guests.Values.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)];
 
     /// <summary>For whoever gives them orders.</summary>
@@ -41,6 +47,11 @@ sealed class GuestService(
             return [.. Kept().Join(guests.Values, asked => asked.Name, guest => guest.Name, (asked, guest) => (asked, guest.Watch))];
         }
     }
+
+    /// <param name="address">A QMP socket, or a <see cref="LibvirtAddress"/>.</param>
+    /// <returns>Nulls when no guest is watched there.</returns>
+    public (string? Name, GuestWatch? Watch) At(string address) =>
+        guests.Values.FirstOrDefault(guest => guest.Qmp == address) is { } found ? (found.Name, found.Watch) : default;
 
     /// <summary>Those that stand because I/O on a disk of this pool failed.</summary>
     public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.StandsOnError).Select(guest => guest.Describe());
@@ -112,6 +123,19 @@ sealed class GuestService(
         await (guest?.StopAsync() ?? Task.CompletedTask);
     }
 
+    /// <summary>Does nothing when no guest is watched at the address.</summary>
+    public async Task ForgetAtAsync(string address)
+    {
+        try
+        {
+            await (At(address).Name is { } name ? ForgetAsync(name) : Task.CompletedTask);
+        }
+        catch (Refusal)
+        {
+            // Another caller was first.
+        }
+    }
+
     public async Task StopAsync()
     {
         foreach (var name in guests.Keys)
@@ -159,7 +183,7 @@ sealed class GuestService(
     /// <returns>And what to ask for to have it watched so.</returns>
     (Watched Guest, WatchGuestRequest Begun) Begin(WatchGuestRequest request)
     {
-        if (string.IsNullOrWhiteSpace(request.Qmp) || !Path.IsPathRooted(request.Qmp))
+        if (string.IsNullOrWhiteSpace(request.Qmp) || !Path.IsPathRooted(request.Qmp) && MonitorOf(request.Qmp) is null)
         {
             throw Refusal.Invalid($"'{request.Qmp}' is not the path of a QMP socket: "
                 + "specify the absolute path that QEMU was started with (-qmp unix:PATH,server=on,wait=off).");
@@ -236,12 +260,17 @@ sealed class GuestService(
 
     Watched Start(string name, string qmp, PausePolicy pauses)
     {
-        var watch = new GuestWatch(
-            transport(qmp), node => (node.NbdSocketPath ?? node.DevicePath ?? node.FilePath) is { } path ? volumeOfSocket(path) : null, requests, storage, Decide, clock, instruments,
-            GuestWatchOptions.Default with { Pauses = pauses });
+        VolumeKey? Find(NodeDescription node) =>
+            (node.NbdSocketPath ?? node.DevicePath ?? node.FilePath) is { } path ? volumeOfSocket(path) : null;
+        var options = GuestWatchOptions.Default with { Pauses = pauses };
+        var watch = MonitorOf(qmp) is { } monitor
+            ? new GuestWatch(monitor, Find, requests, storage, Decide, clock, instruments, options with { PollInterval = LibvirtPoll })
+            : new GuestWatch(transport(qmp), Find, requests, storage, Decide, clock, instruments, options);
         watch.Changed += new GuestPauses(name, clock, History).Saw;
         return new Watched(name, qmp, watch, Weigh, GrowsAlone, log);
     }
+
+    IGuestMonitor? MonitorOf(string address) => LibvirtAddress.DomainOf(address) is { } domain ? Libvirt?.MonitorOf(domain) : null;
 
     GrowthDecision Decide(GrowthInput input)
     {

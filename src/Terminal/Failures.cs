@@ -26,7 +26,7 @@ static class Failures
         }
         catch (Refusal refusal)
         {
-            return Tell(refusal.Message, refusal.Code.ToString(), refusal.Reason);
+            return Tell(refusal.Message, refusal.Code.ToString(), refusal.Reason, refusal.Host);
         }
         catch (OperationCanceledException stopped)
         {
@@ -59,7 +59,7 @@ static class Failures
     /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
     /// <param name="reason">As in <see cref="ErrorReply"/>.</param>
     /// <returns>The exit code.</returns>
-    public static int Tell(string message, string code, string? reason = null)
+    public static int Tell(string message, string code, string? reason = null, string? host = null)
     {
         var mode = current.Value ?? new Mode(Json: false);
         if (code == nameof(RefusalCode.Unavailable) && mode.WhenSilent is { } at && message.Contains(at.Node, StringComparison.Ordinal))
@@ -74,7 +74,7 @@ static class Failures
         Console.Error.WriteLine($"spm: {PlainText.Indented(message)}");
         if (mode.Json)
         {
-            Output.WriteJson(new ErrorReply(message, code, reason), Console.Error);
+            Output.WriteJson(new ErrorReply(message, code, reason, host), Console.Error);
         }
         return ExitCode(code, Environment.GetEnvironmentVariable("SPM_EXIT_CODES"));
     }

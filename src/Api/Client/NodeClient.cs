@@ -45,6 +45,13 @@ sealed class NodeClient : IStoragePool
 
     public string Address => calls.Node.OriginalString;
 
+    /// <summary>Requests for the SPM go through this node, not straight to the SPM.</summary>
+    /// <remarks>
+    /// A node that has just started does not know the SPM's key yet. It looks for it at the first request that it must pass on.
+    /// </remarks>
+    public bool Relays(StatusReply status) => status.LeaderId == status.HostId || status.PassesOn
+        || calls.Node.Scheme == LocalSocket.Scheme && status.LeaderUrl is { } leader && !NodeAddress.IsForOwnHostOnly(leader);
+
     public Task<StatusReply> StatusAsync() => SendAsync<StatusReply>(HttpMethod.Get, "v1/status");
 
     /// <summary>What time another host has, by its own clock; null when it does not say.</summary>
@@ -159,6 +166,20 @@ sealed class NodeClient : IStoragePool
 
     public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => SendAsync<ActivateVolumeReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/migrate-prepare");
 
+    public Task<AttachmentReply> AttachAsync(string disk, AttachRequest request) =>
+        SendAsync<AttachmentReply>(HttpMethod.Put, Attachment(disk), request);
+
+    public Task<AttachmentReply> AttachmentAsync(string disk) => SendAsync<AttachmentReply>(HttpMethod.Get, Attachment(disk));
+
+    public Task<AttachmentReply> DetachAsync(string disk) => SendAsync<AttachmentReply>(HttpMethod.Delete, Attachment(disk));
+
+    public Task<LibvirtReply> HookAsync(LibvirtHookRequest request) =>
+        SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/hook", request, once: true);
+
+    public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => SendAsync<PlugDiskReply>(HttpMethod.Post, "v1/libvirt/disks", request);
+
+    public Task<LibvirtReply> PublishPathsAsync() => SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/paths");
+
     public Task<TaskReply> BeginAsync(GuestWork work) => SendAsync<TaskReply>(HttpMethod.Post, "v1/guest-tasks", work with { Id = work.Id ?? Guid.NewGuid() });
 
     public Task<IReadOnlyList<TaskReply>> GuestTasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/guest-tasks");
@@ -200,6 +221,8 @@ sealed class NodeClient : IStoragePool
     }
 
     static string TaskPath(string task) => $"v1/{(LiveMark.TryParseTask(task, out _, out _) ? "guest-tasks" : "tasks")}/{Uri.EscapeDataString(task)}";
+
+    static string Attachment(string disk) => "v1/attachments/" + Uri.EscapeDataString(disk);
 
     static string Transfer(string transfer) => "v1/transfers/" + Uri.EscapeDataString(transfer);
 

@@ -31,7 +31,7 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
             {
                 { LeaderUrl: null or "" } => throw Refusal.Unavailable(
                     "there is currently no SPM, or its address is unknown. Try again in a few seconds."),
-                _ when status.LeaderId == status.HostId || status.PassesOn => asked,
+                _ when asked.Relays(status) => asked,
                 _ => Connect(status.LeaderUrl),
             };
             var id = new RequestIds(0, Guid.NewGuid()).Next();

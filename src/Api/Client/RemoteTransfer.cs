@@ -152,6 +152,6 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
 
     /// <summary>Straight to the SPM: a redirect would send every piece twice. When it is the node that was asked, in the same way: this user may have no other.</summary>
     async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
-        ? TokenClient.OfUser(status.LeaderId == status.HostId || status.PassesOn ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
+        ? TokenClient.OfUser(asked.Relays(status) ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
         : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.");
 }

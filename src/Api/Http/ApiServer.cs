@@ -86,6 +86,7 @@ static class ApiServer
         AccessRoutes.Map(app, node, doors.People);
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
+        AttachmentRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, doors);
@@ -186,7 +187,7 @@ static class ApiServer
     static Task RememberAsync(IForwarder forwarder, HttpContext context, RequestDelegate next)
     {
         context.Features.Set(forwarder);
-        if (!HttpMethods.IsPut(context.Request.Method))
+        if (!IsUpload(context.Request))
         {
             context.Request.EnableBuffering((int)LargestRequestBytes);
         }
@@ -212,9 +213,11 @@ static class ApiServer
         http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null
         && Access.CallerOf(http.HttpContext) is { } caller && forwarder.Takes(url, caller) ? new Forwarded(forwarder, url, caller) : null;
 
+    static bool IsUpload(HttpRequest request) => HttpMethods.IsPut(request.Method) && !request.Path.StartsWithSegments("/v1/attachments");
+
     static async Task AnswerRefusalsAsync(HttpContext context, RequestDelegate next)
     {
-        if (HttpMethods.IsPut(context.Request.Method) && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        if (IsUpload(context.Request) && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
             // A piece of a disk. Also of one that is refused: the rest of it has to be read, or its sender never sees why.
             limit.MaxRequestBodySize = context.Request.ContentLength;
@@ -235,7 +238,8 @@ static class ApiServer
             {
                 Audit.Refuse(context, refusal.Message);
             }
-            await context.Response.WriteAsJsonAsync(new ErrorReply(refusal.Message, refusal.Code.ToString(), refusal.Reason), WireJson.Options);
+            await context.Response.WriteAsJsonAsync(
+                new ErrorReply(refusal.Message, refusal.Code.ToString(), refusal.Reason, refusal.Host), WireJson.Options);
         }
         catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
         {

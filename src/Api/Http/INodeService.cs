@@ -10,6 +10,12 @@ interface INodeService : IStoragePool
     /// <summary>Null where volumes are not part of chains.</summary>
     IGuestTasks? GuestTasks => null;
 
+    /// <summary>Null on local storage, where a volume's path never changes.</summary>
+    IAttachments? Attachments => null;
+
+    /// <inheritdoc cref="Attachments"/>
+    ILibvirtGuests? Libvirt => null;
+
     IDiskTransfers Transfers { get; }
 
     /// <summary>Told what people change.</summary>

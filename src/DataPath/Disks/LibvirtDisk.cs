@@ -11,7 +11,8 @@ static class LibvirtDisk
 {
     /// <summary>A comment for whoever pastes the element. It may not have two hyphens in a row.</summary>
     public const string MonitorAdvice = """
-        <!-- The node needs a QMP socket of its own to extend disks early, and for snapshots, merges, resizes, moves and backups
+        <!-- This element is for a guest that you manage by hand. After 'spm guest attach' instead, libvirt needs no further commands.
+             The node needs a QMP socket of its own to extend disks early, and for snapshots, merges, resizes, moves and backups
              of the running guest. Put this into <domain>, with the guest's name for NAME, and give the path to 'spm guest watch':
                <commandline xmlns="http://libvirt.org/schemas/domain/qemu/1.0">
                  <arg value="-qmp"/><arg value="unix:/var/lib/libvirt/qemu/NAME.spm,server=on,wait=off"/>
@@ -23,9 +24,11 @@ static class LibvirtDisk
         """;
 
     /// <param name="disk">Leaf first.</param>
-    public static string Xml(IReadOnlyList<DiskLayer> disk)
-    {
-        var element = new XElement(
+    public static string Xml(IReadOnlyList<DiskLayer> disk) => Element(disk).ToString().ReplaceLineEndings("\n");
+
+    /// <inheritdoc cref="Xml"/>
+    public static XElement Element(IReadOnlyList<DiskLayer> disk) =>
+        new(
             "disk", new XAttribute("type", TypeOf(disk[0])), new XAttribute("device", "disk"),
             new XElement(
                 "driver", new XAttribute("name", "qemu"), new XAttribute("type", FormatOf(disk[0])), disk[0].IsDevice || disk[0].IsFile ? new XAttribute("cache", "none") : null,
@@ -33,8 +36,6 @@ static class LibvirtDisk
                 new XAttribute("error_policy", "stop"), new XAttribute("rerror_policy", "stop")),
             SourceOf(disk[0]), Below(disk, 1), new XElement("target", new XAttribute("dev", "vda"), new XAttribute("bus", "virtio")),
             disk[0].ReadOnly ? new XElement("readonly") : null);
-        return element.ToString().ReplaceLineEndings("\n");
-    }
 
     /// <summary>One volume as the target of a snapshot or a copy.</summary>
     public static XElement Target(DiskLayer layer) =>
@@ -53,7 +54,7 @@ static class LibvirtDisk
             new XElement("host", new XAttribute("transport", "unix"), new XAttribute("socket", layer.Path)),
             new XElement("reconnect", new XAttribute("delay", QemuDisk.ReconnectSeconds)));
 
-    static string TypeOf(DiskLayer layer) => layer.IsFile ? "file" : layer.IsDevice ? "block" : "network";
+    public static string TypeOf(DiskLayer layer) => layer.IsFile ? "file" : layer.IsDevice ? "block" : "network";
 
-    static string FormatOf(DiskLayer layer) => layer.IsRaw ? "raw" : "qcow2";
+    public static string FormatOf(DiskLayer layer) => layer.IsRaw ? "raw" : "qcow2";
 }

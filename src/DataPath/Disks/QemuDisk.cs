@@ -99,7 +99,8 @@ static partial class QemuDisk
     static string NodeAt(IReadOnlyList<DiskLayer> disk, int depth) => depth == 0 ? NodeOf(disk) : $"{NodeOf(disk)}.{depth}";
 
     /// <summary>As it is, unless a shell would read something else: a path may have a space in it.</summary>
-    static string Word(string text) => PlainWord().IsMatch(text) ? text : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    public static string Word(string text) =>
+        PlainWord().IsMatch(text) ? text : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     [GeneratedRegex(@"\A[A-Za-z0-9_@%+=:,./-]+\z")]
     private static partial Regex PlainWord();

@@ -23,6 +23,11 @@ sealed class GuestSearch(LiveHost host)
         {
             try
             {
+                // A QMP command would taint a libvirt domain that has nothing to do with the request.
+                if (LibvirtAddress.DomainOf(asked.Qmp) is not null && !Had(watch) && !await HasOpenAsync(watch, volumes))
+                {
+                    continue;
+                }
                 if (await ReachAsync(asked, watch) is { } guest && await HasAsync(guest, volumes))
                 {
                     return guest;
@@ -52,6 +57,16 @@ sealed class GuestSearch(LiveHost host)
         return await ReachAsync(asked, watch) is { } guest && (await guest.HasBegunAsync(task) || await HasAsync(guest, involved)) ? guest : null;
     }
 
+    async Task<bool> HasOpenAsync(GuestWatch watch, IReadOnlyList<Guid> volumes)
+    {
+        // A guest that has just started may not be connected yet.
+        for (var looks = 0; !watch.State.Connected && looks < 20; looks++)
+        {
+            await host.PauseAsync(LookAgain);
+        }
+        return watch.State.Files.Any(file => host.VolumeAt(file) is { } volume && volumes.Contains(volume));
+    }
+
     static async Task<bool> HasAsync(LiveGuest guest, IReadOnlyList<Guid> volumes) =>
         volumes.Count > 0 && (await guest.GraphAsync()).Images.Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
 
@@ -70,7 +85,7 @@ sealed class GuestSearch(LiveHost host)
                     return new LiveGuest(host, asked, watch, orders);
                 }
                 // Once: a QEMU that hangs takes only a few connections.
-                if (!listens && !(listens = await ListensAsync(asked.Qmp)))
+                if ((!listens || LibvirtAddress.DomainOf(asked.Qmp) is not null) && !(listens = await ListensAsync(asked.Qmp)))
                 {
                     return null;
                 }
@@ -80,12 +95,19 @@ sealed class GuestSearch(LiveHost host)
                 // It may have ended this moment.
             }
         }
-        throw Refusal.Unavailable(
-            $"guest '{asked.Name}' does not respond to QMP at {asked.Qmp}. QEMU is hung, or another program is connected to that socket.");
+        throw Refusal.Unavailable(LibvirtAddress.DomainOf(asked.Qmp) is not null
+            ? $"guest '{asked.Name}' cannot be reached through libvirt: {watch.State.Detail}."
+            : $"guest '{asked.Name}' does not respond to QMP at {asked.Qmp}. "
+                + "QEMU is hung, or another program is connected to that socket.");
     }
 
     async Task<bool> ListensAsync(string qmp)
     {
+        if (LibvirtAddress.DomainOf(qmp) is not null)
+        {
+            // Its watch is removed when libvirt reports it stopped, and not while libvirt is down.
+            return host.Guests.At(qmp).Watch is not null;
+        }
         // A QEMU that is killed closes its connections a moment before its socket.
         await host.PauseAsync(LookAgain);
         try

@@ -7,7 +7,7 @@ namespace OvirtSpm.Guests.Live;
 /// <summary>The tasks on the running guests of this node: one at a time for each guest.</summary>
 /// <param name="isHere">Does an address lead to this machine?</param>
 /// <param name="onEnded">Told of each task.</param>
-sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHere, Action<TaskReply> onEnded) : IGuestTasks
+sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskReply> onEnded) : IGuestTasks
 {
     const int Kept = 256;
 
@@ -91,7 +91,8 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
     {
         var all = await host.Volumes.ReadAsync();
         var disk = SnapshotList.Top(VolumeLookup.Find(reference, all), all, "is not prepared for a migration");
-        return await hooks.ActivateAsync(disk.Name, host.Node(), _ => host.Find(disk.Uuid) is not null, () => host.Volumes.StandByAsync(disk.Name), CancellationToken.None);
+        return await host.Hooks.ActivateAsync(disk.Name, host.Node(), _ => host.Find(disk.Uuid) is not null, () =>
+            host.Volumes.StandByAsync(disk.Name), CancellationToken.None);
     }
 
     public async Task<PeerReply> AnswerAsync(PeerStep step)
@@ -183,8 +184,8 @@ sealed class GuestTasks(LiveHost host, PoolHooks hooks, Func<string, bool> isHer
             GuestWork.Resize resize => new VolumeChange.Resize(resize.VirtualSizeBytes),
             _ => null,
         };
-        return change is not null ? hooks.AskAsync(change with { Volume = volume }, host.Node(), run, host.Ending)
-            : asked is GuestWork.Move ? hooks.MoveAsync(HookVerb.Departure, volume, null, host.Node(), run, host.Ending)
+        return change is not null ? host.Hooks.AskAsync(change with { Volume = volume }, host.Node(), run, host.Ending)
+            : asked is GuestWork.Move ? host.Hooks.MoveAsync(HookVerb.Departure, volume, null, host.Node(), run, host.Ending)
             : run();
     }
 

@@ -6,6 +6,9 @@ interface ILiveVolumes
     /// <summary>What a former life of this node had active is known again.</summary>
     bool IsRestored { get; }
 
+    /// <summary>Guests open files, whose requests this node never sees.</summary>
+    bool AreFiles { get; }
+
     /// <summary>All of the pool, from the storage.</summary>
     Task<IReadOnlyList<VolumeInfo>> ReadAsync();
 
@@ -16,16 +19,30 @@ interface ILiveVolumes
     Task<IReadOnlyList<Guid>> DisksAsync();
 
     /// <summary>Activates a new volume alone, for writing.</summary>
-    Task<DiskLayer> OpenAsync(Guid volume);
+    /// <param name="route">The default is the route of its parent.</param>
+    Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default);
+
+    /// <summary>How <see cref="DataRoute.Managed"/> presents a volume, which need not be active.</summary>
+    DiskLayer Present(VolumeInfo volume);
+
+    /// <summary>Activates a disk for a manager.</summary>
+    /// <param name="incoming">As <see cref="StandByAsync"/>.</param>
+    Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route);
 
     /// <summary>G4: activates a disk that another host still writes.</summary>
     Task<ActivateVolumeReply> StandByAsync(string reference);
+
+    /// <summary>Restores <see cref="StandByAsync"/> for a volume on a LUN after a restart of the node. Needs no host id.</summary>
+    Task HoldWritesAsync(Guid volume);
 
     /// <summary>Changes the use of one volume below a running guest.</summary>
     Task TurnAsync(Guid volume, LayerUse use);
 
     /// <summary>Deactivates one volume that a running guest has let go; what is below it stays.</summary>
     Task CloseAsync(Guid volume, Guid? formerChild = null);
+
+    /// <summary>The other hosts that have a volume active, from the storage.</summary>
+    Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume);
 
     /// <summary>Does a program have this active volume open?</summary>
     Task<bool> IsOpenAsync(Guid volume);

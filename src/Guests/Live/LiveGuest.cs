@@ -22,17 +22,20 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
 
     public GuestOrders Orders => orders;
 
+    /// <summary>Null for a guest that is watched through a QMP socket.</summary>
+    public Guid? LibvirtDomain => LibvirtAddress.DomainOf(asked.Qmp);
+
     public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Refusal.Conflict(
         $"guest '{Name}' is running a block stream job. Wait for it to complete.");
 
     /// <summary>Whoever made QEMU's nodes has to change them: libvirt loses its way where others do.</summary>
     public async Task<IGuestControl> ControlAsync() => (await NodesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
-        ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!))
+        ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!), host.Links)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 
     public async Task<bool> HasBegunAsync(GuestTask task) => (await NodesAsync()).Contains(task.Name);
 
-    public Guid? VolumeOf(OpenImage image) => host.Volumes.At(image.Path);
+    public Guid? VolumeOf(OpenImage image) => host.VolumeAt(image.Path);
 
     /// <returns>The chain that a volume is part of; null when nothing uses it.</returns>
     public OpenChain? ChainWith(BlockGraph graph, Guid volume) => graph.Chains.FirstOrDefault(chain => ImageIn(chain, volume) is not null);
@@ -50,6 +53,17 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         return chains.Select(chain => Compare(chain, all)).ToList() is { Count: > 0 } disks ? disks
             : throw Refusal.Conflict($"guest '{Name}' does not write to any disk that this node serves. "
                 + "Watch it from the node that activated its disks, and send the request there.");
+    }
+
+    /// <summary>libvirt gives its QEMU access to the files and devices that it knows, and never to a socket.</summary>
+    /// <param name="isKnown">libvirt will open the layer itself.</param>
+    public DiskLayer Admit(DiskLayer layer, bool isKnown = true)
+    {
+        if (LibvirtDomain is not null && !(layer.IsFile && isKnown))
+        {
+            host.QemuAccess.Admit(layer);
+        }
+        return layer;
     }
 
     /// <summary>Closes in QEMU what no device uses any more.</summary>

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;
 
@@ -16,6 +18,18 @@ sealed record LiveHost(
     readonly DecisionStore verdicts = new(Membership.Ground);
 
     public int Id => Membership.Identity.HostId;
+
+    public required DiskLinks Links { get; init; }
+
+    public required QemuAccess QemuAccess { get; init; }
+
+    public required PoolHooks Hooks { get; init; }
+
+    /// <summary>Called with a guest's address when a task on it has settled.</summary>
+    public Func<string, Task> Settled { get; set; } = _ => Task.CompletedTask;
+
+    /// <summary>The active volume that QEMU reaches by a path.</summary>
+    public Guid? VolumeAt(string path) => Volumes.At(Links.Resolve(path));
 
     /// <summary>The node ends. Its tasks stop where they are, and its next life goes on.</summary>
     public CancellationToken Ending { get; set; }

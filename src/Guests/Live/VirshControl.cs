@@ -1,11 +1,12 @@
 using System.Xml.Linq;
-using OvirtSpm.Linux.Processes;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
 
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Has libvirt change the chains of its guest, so that the domain's XML follows.</summary>
 /// <remarks>Source: libvirt 9.0. It calls an image's node <c>libvirt-INDEX-format</c>, and a job <c>KIND-TARGET-NODE</c>.</remarks>
-sealed class VirshControl(Guid domain) : IGuestControl
+sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
 {
     public bool WaitsForVerdict => false;
 
@@ -31,7 +32,10 @@ sealed class VirshControl(Guid domain) : IGuestControl
     {
         var devices = await DevicesAsync();
         RefuseUnsorted([.. devices.Elements("disk")]);
-        var wanted = overlays.ToDictionary(one => TargetOf(devices, one.Disk), one => LibvirtDisk.Target(one.Overlay));
+        // By its link: a migration takes the path to another host.
+        var wanted = overlays.ToDictionary(
+            one => TargetOf(devices, one.Disk),
+            one => LibvirtDisk.Target(links.Contains(one.Disk.Image.Path) ? links.Expose(one.Overlay) : one.Overlay));
         var disks = new XElement("disks");
         foreach (var target in devices.Elements("disk").Select(TargetOf))
         {
@@ -102,20 +106,8 @@ sealed class VirshControl(Guid domain) : IGuestControl
 
     async Task<XElement> DevicesAsync() => XElement.Parse(await RunAsync("dumpxml")).Element("devices") ?? new XElement("devices");
 
-    /// <param name="arguments">The last one takes the file.</param>
-    async Task RunAsync(string verb, XElement document, params string[] arguments)
-    {
-        var file = Path.GetTempFileName();
-        try
-        {
-            await File.WriteAllTextAsync(file, $"{document}");
-            await RunAsync(verb, [.. arguments, file]);
-        }
-        finally
-        {
-            File.Delete(file);
-        }
-    }
+    Task<string> RunAsync(string verb, XElement document, params string[] arguments) =>
+        Virsh.RunAsync(verb, $"{domain}", document, arguments);
 
-    Task<string> RunAsync(string verb, params string[] arguments) => HostTool.RunAsync("libvirt-clients", "virsh", [verb, $"{domain}", .. arguments]);
+    Task<string> RunAsync(string verb, params string[] arguments) => Virsh.RunAsync(verb, $"{domain}", arguments);
 }

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Roles;
@@ -77,6 +79,12 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
 
     /// <summary>Null where no work is done on running guests.</summary>
     public TaskRecovery? LiveWork { get; set; }
+
+    /// <summary>Null where no manager attaches disks.</summary>
+    public ManagedDisks? Attachments { get; set; }
+
+    /// <inheritdoc cref="Attachments"/>
+    public LibvirtGuests? Libvirt { get; set; }
 
     /// <summary>The guests of a former life are watched again.</summary>
     public bool HasGuests { get; private set; }

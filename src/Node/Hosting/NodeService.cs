@@ -1,5 +1,6 @@
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Guests;
+using OvirtSpm.Monitor.Guests;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Hooks;
 
@@ -44,6 +45,10 @@ sealed class NodeService : INodeService
     public ITaskService Tasks => tasks;
 
     public IGuestTasks? GuestTasks { get; init; }
+
+    public IAttachments? Attachments => node.Attachments;
+
+    public ILibvirtGuests? Libvirt => node.Libvirt;
 
     public IDiskTransfers Transfers { get; }
 
@@ -120,6 +125,10 @@ sealed class NodeService : INodeService
 
     public async Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name)
     {
+        if (node.Guests.Guests().Any(guest => guest.Name == name && LibvirtAddress.DomainOf(guest.Qmp) is not null))
+        {
+            throw Refusal.Conflict($"guest '{name}' is managed by libvirt, and is watched for as long as it runs.");
+        }
         await node.Guests.ForgetAsync(name);
         return node.Guests.Guests();
     }

@@ -41,6 +41,7 @@ static class NodeWarnings
         Add(Bad, hungry.Count == 0 ? node.Spm.Problem(node.SpmRole?.Leader) : null);
         Add(Note, node.People?.Problem);
         warnings.AddRange(node.Volumes.Warnings);
+        warnings.AddRange(node.Attachments?.Warnings ?? []);
         foreach (var guest in node.Guests.OnStorageError)
         {
             Add(Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}");

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Metrics;
@@ -18,6 +19,8 @@ sealed record NodeParts(
     NodeOptions Options, Membership Membership, HostHealth Health, PeerMessages Peers, NodeMetrics Metrics, HistoryQueue History, string Sockets, SocketGroup? GuestGroup,
     Func<LeaderRoute> Leader, ILogger Log)
 {
+    public DiskLinks Links { get; } = new(SocketPlace.OfDisks(Sockets), Path.Combine(Path.GetFullPath(Options.State), "disks"));
+
     public static SocketGroup? PrepareSockets(NodeOptions options, string directory)
     {
         Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);

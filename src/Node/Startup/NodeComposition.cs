@@ -1,5 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Watchdogs;
@@ -40,7 +42,8 @@ static class NodeComposition
             OnNoted = metrics.Noted, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn(
                 $"the pool's event log cannot be written at the moment: {why}"),
         };
-        var parts = kind(new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log));
+        var common = new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log);
+        var parts = kind(common);
         node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
             Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history,
@@ -53,9 +56,17 @@ static class NodeComposition
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var live = new LiveHost(
             membership, parts.Volumes.Layers, () => parts.Volumes.Active, parts.Guests, () => answering!, node.Leader,
-            new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log);
-        var tasks = new GuestTasks(live, hooks, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
+            new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path =>
+                new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
+        {
+            Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks,
+        };
+        var tasks = new GuestTasks(live, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
         node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
+        var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
+        node.Attachments = new ManagedDisks(attachments);
+        node.Libvirt = new LibvirtGuests(attachments, node.Attachments, new DomainDisks(common.Links, ground.Uuid, sockets));
+        live.Settled = node.Libvirt.RestoreDefinitionAsync;
         answering = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
             hooks) { GuestTasks = tasks };

@@ -68,6 +68,8 @@ sealed class SharedRuntime : IDomainRuntime
     public Task RunAsync(Action ready, CancellationToken stop)
     {
         _ = node.LiveWork?.RunAsync(stop);
+        _ = node.Attachments?.RunAsync(stop);
+        _ = node.Libvirt?.RunAsync(stop);
         return node.RunAsync(ready, stop);
     }
 

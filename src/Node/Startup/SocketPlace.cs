@@ -27,6 +27,10 @@ static class SocketPlace
         return Fits(usual) ? usual : Path.Combine(Default, ShortNameOf(usual));
     }
 
+    /// <summary>The directory of the disks' paths, beside that of the sockets.</summary>
+    public static string OfDisks(string sockets) => Path.GetFullPath(
+        Guid.TryParse(Path.GetFileName(sockets), out _) ? Path.Combine(Path.GetDirectoryName(sockets)!, "disks") : $"{sockets}.disks");
+
     /// <summary>Where the API answers this host's own programs. By the state directory alone, which no other node has.</summary>
     public static string OfApi(string state)
     {

@@ -24,7 +24,8 @@ static class MachineCheck
         found.Add(storage.Any(one => one.Place == DomainPlace.DirectoryFinding)
             ? Fine("watchdog", "not needed for a file domain") : Watchdog(options.Watchdog));
         found.Add(State(options.State));
-        return [.. found, .. storage];
+        var mapsDisks = options.Activation != "nbd" && !storage.Any(one => one.Place == DomainPlace.DirectoryFinding);
+        return [.. found, .. storage, .. await LibvirtSetup.CheckAsync(mapsDisks)];
     }
 
     static async Task<IReadOnlyList<Finding>> StorageAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find)

@@ -29,6 +29,7 @@ public static class SpmCommand
         ["host"] = HostCommands.Create,
         ["access"] = AccessVerbs.Create,
         ["guest"] = GuestVerbs.Create,
+        ["libvirt"] = LibvirtVerbs.Create,
         ["demo"] = DemoVerb.Create,
         ["bench"] = BenchVerbs.Create,
         ["manual"] = ManualVerb.Create,

@@ -32,8 +32,7 @@ static class VolumeVerbs
         CreateVolume(),
         Verb("list", "List the volumes of a domain.", [], writes: false, async (pool, parsed) =>
             VolumeOutput.Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))),
-        Verb("info", "Show the details of a volume.", [reference], writes: false, async (pool, parsed) =>
-            VolumeOutput.PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json))),
+        Info(),
         Extend(),
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
         {
@@ -54,6 +53,8 @@ static class VolumeVerbs
         ActivationVerbs.Check(),
         ActivationVerbs.HandOver(),
         ActivationVerbs.Deactivate(),
+        AttachmentVerbs.Attach(),
+        AttachmentVerbs.Detach(),
         Change("reduce", "Release the space beyond the last used cluster of a thin volume.", [], _ => new VolumeChange.Reduce(),
             volume => $"{Called(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
         Resize(),
@@ -98,6 +99,24 @@ static class VolumeVerbs
             Say(parsed, volume, say(volume));
             VolumeOutput.WarnOfNamesakes(volume);
         }, [generation, .. options]);
+
+    static Command Info()
+    {
+        var print = new Option<string>("--print")
+        {
+            Description = "libvirt-path: the disk's permanent path for libvirt; virt-install: that path with the options for --disk",
+        }.AcceptOnlyFromAmong("libvirt-path", "virt-install");
+        return Verb("info", "Show the details of a volume.", [reference], writes: false, parsed => parsed.GetValue(print),
+            async (pool, parsed, form) =>
+            {
+                if (form is not null)
+                {
+                    await AttachmentVerbs.PrintPathAsync(pool, parsed.GetValue(reference)!, form, parsed.GetValue(json));
+                    return;
+                }
+                VolumeOutput.PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json));
+            }, print);
+    }
 
     static Command Resize() => Verb(
         "resize", "Increase the virtual size of a thin volume.",

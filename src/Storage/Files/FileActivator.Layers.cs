@@ -27,11 +27,12 @@ sealed partial class FileActivator
     public Task TurnAsync(Guid volume, LayerUse use) => AloneAsync(async () =>
     {
         var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
-        var entry = there.Entry with { Use = use == LayerUse.Below ? VolumeUse.Read : there.ReadOnly ? VolumeUse.Write : there.Entry.Use };
+        var onlyReads = use is LayerUse.Below or LayerUse.Yielded;
+        var entry = there.Entry with { Use = onlyReads ? VolumeUse.Read : there.ReadOnly ? VolumeUse.Write : there.Entry.Use };
         try
         {
             var others = await uses.PutAsync(entry);
-            if (there.ReadOnly && use != LayerUse.Below)
+            if (there.ReadOnly && !onlyReads)
             {
                 RefuseWithoutHostId();
                 await RefuseUsedAsync(there.File, entry, others);
@@ -43,7 +44,7 @@ sealed partial class FileActivator
             var file = await ReadAsync(volume);
             // Only now, when QEMU has switched: an NFS server may check the mode at every write.
             await (use == LayerUse.Below ? protection.SetAsync([file]) : protection.LiftAsync(file));
-            active = active.SetItem(volume, new ActiveFile(file, entry) { IsBelow = use != LayerUse.Top });
+            active = active.SetItem(volume, new ActiveFile(file, entry) { IsBelow = use is LayerUse.Below or LayerUse.Target });
         }
         catch
         {
@@ -61,6 +62,12 @@ sealed partial class FileActivator
             await RemoveAsync([there]);
         }
     });
+
+    public async Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) =>
+    [
+        .. (await uses.AllAsync()).Where(user => user.Volume == volume && user.HostId != membership.Identity.HostId)
+            .Where(user => user.Use != VolumeUse.Work).Select(user => (user.HostId, user.Use != VolumeUse.Read)),
+    ];
 
     async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.VolumesAsync()).File(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 

@@ -11,4 +11,7 @@ enum LayerUse
 
     /// <summary>It lies below, and a merge writes it.</summary>
     Target,
+
+    /// <summary>G4: the guest has left for another host, which may write it. This host's QEMU may still be resumed.</summary>
+    Yielded,
 }

@@ -302,6 +302,33 @@ public class TailStackTests
         Assert.Null(TailStack.Restore(kernel, volume, Extent * 512, Size * 512, Extent * 512));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void In_standby_no_write_reaches_the_volume_until_it_is_turned(bool holdsReads, bool restarts)
+    {
+        var stack = Make(2 * Extent);
+        stack.StandBy(holdsReads);
+        var (write, read, beyond) = (kernel.Write(guest, 5), kernel.Write(guest, 6, isRead: true), kernel.Write(guest, 380, isRead: true));
+        // What a node does when it stops, and when it learns of the other host's extends.
+        stack.Drop();
+        stack = restarts ? TailStack.Restore(kernel, volume, 2 * Extent * 512, Size * 512, Extent * 512)! : stack;
+        Grow(stack, 3 * Extent);
+        stack.Turn(readOnly: true, Size * 512);
+        Assert.Equal((null, holdsReads ? null : "8:0 1006", null), (write.Result, read.Result, beyond.Result));
+        Assert.Equal((true, holdsReads, true), (stack.IsStandby, stack.HoldsReads, TailStack.WasStandby(kernel, volume)));
+        Assert.Equal(Size, kernel.Find(guest)!.Live.Sum(target => target.LengthSectors));
+
+        stack.Turn(readOnly: false, Size * 512);
+        // The last extent is no reserve now: the other host's guest may have written it.
+        Assert.Equal(("8:0 1005", "8:0 1006", "8:0 1380"), (write.Result, read.Result, beyond.Result));
+        Reshape(stack);
+        Assert.Equal((4, false), (kernel.Count, TailStack.WasStandby(kernel, volume)));
+        Assert.Null(kernel.Write(guest, 3 * Extent).Result);
+    }
+
     /// <param name="written">All of it, where nobody knows better.</param>
     TailStack Make(long sectors, long? written = null)
     {

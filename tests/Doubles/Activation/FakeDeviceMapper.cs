@@ -127,7 +127,9 @@ internal sealed class FakeDeviceMapper : IDeviceMapper
                     write.Result = "EIO";
                     return true;
                 case var target:
-                    (number, sector) = (target.Parameters.Split(' ')[0], sector - target.StartSector + long.Parse(target.Parameters.Split(' ')[1]));
+                    // "delay" names a device, an offset and a delay for reads, and the same for writes.
+                    var words = target.Parameters.Split(' ')[(target.Type == "delay" && !write.IsRead ? 3 : 0)..];
+                    (number, sector) = (words[0], sector - target.StartSector + long.Parse(words[1]));
                     break;
             }
         }

@@ -23,7 +23,8 @@ sealed class SimulatedMachine : IAsyncDisposable
         hostname "$1"
         ip link set lo up
         echo ready
-        exec sleep infinity
+        # The shell reaps orphans, which libvirt waits for.
+        sleep infinity & wait
         """;
 
     readonly Process unshare;

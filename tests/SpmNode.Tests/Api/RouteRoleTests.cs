@@ -23,6 +23,7 @@ public sealed class RouteRoleTests
         Viewer GET /v1/volumes/{volume}/check
         Viewer GET /v1/volumes/{volume}/measure
         Viewer GET /v1/guests
+        Viewer GET /v1/attachments/{disk}
         Viewer GET /v1/guard
         Viewer GET /v1/domain
         Viewer GET /v1/leases
@@ -48,6 +49,9 @@ public sealed class RouteRoleTests
         Operator POST /v1/volumes/{volume}/deactivate
         Operator POST /v1/guests
         Operator DELETE /v1/guests/{name}
+        Operator PUT /v1/attachments/{disk}
+        Operator DELETE /v1/attachments/{disk}
+        Operator POST /v1/libvirt/hook
         Operator POST /v1/uploads
         Operator POST /v1/volumes/{volume}/downloads
         Operator DELETE /v1/transfers/{transfer}
@@ -86,6 +90,8 @@ public sealed class RouteRoleTests
         Admin GET /v1/access
         Admin POST /v1/authority/renew
         Admin POST /v1/rekey
+        Admin POST /v1/libvirt/disks
+        Admin POST /v1/libvirt/paths
         """;
 
     [Fact]

@@ -20,7 +20,10 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         foreach (var (number, disk) in disks.Index())
         {
             await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
-            await guest.Orders.RunAsync("blockdev-add", QemuDisk.Node(await Host.Volumes.OpenAsync(layers[number].Volume), NameOf(number), disk.Image.Node));
+            // libvirt does not know the scratch volume, so it gives QEMU no access to a block device for it.
+            var route = guest.LibvirtDomain is null ? DataRoute.Default : DataRoute.Socket;
+            var scratch = guest.Admit(await Host.Volumes.OpenAsync(layers[number].Volume, route), isKnown: false);
+            await guest.Orders.RunAsync("blockdev-add", QemuDisk.Node(scratch, NameOf(number), disk.Image.Node));
         }
         guest.Watch.LookNow();
         var actions = disks.SelectMany((disk, number) => Actions(disk, NameOf(number), checkpoint, bases[number]));
@@ -89,7 +92,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <returns>Its socket, where QEMU is known to be allowed one.</returns>
     async Task<string> StartServerAsync(LiveGuest guest)
     {
-        var socket = guest.Asked.Qmp + ".nbd";
+        var socket = (guest.LibvirtDomain is { } domain ? $"/var/lib/libvirt/qemu/{domain}.spm" : guest.Asked.Qmp) + ".nbd";
         if (new FileInfo(socket) is { Exists: true, Length: > 0 })
         {
             // QEMU would remove it. A socket that a killed QEMU left has no length.

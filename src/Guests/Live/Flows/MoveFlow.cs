@@ -38,7 +38,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, new LiveStep.Arrival(disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", slot.Description)));
         Work.Keep(Work.Note with { Peer = peer with { Path = target.Path } });
         var layer = new DiskLayer(disk.Top.Uuid, target.Path!, target.IsDevice, isRaw, ReadOnly: false) { IsFile = target.IsFile };
-        await (await guest.ControlAsync()).MirrorAsync(Work, disk, layer, move.BytesPerSecond);
+        await (await guest.ControlAsync()).MirrorAsync(Work, disk, guest.Admit(layer), move.BytesPerSecond);
     }
 
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)

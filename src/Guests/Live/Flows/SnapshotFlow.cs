@@ -17,7 +17,7 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         foreach (var (disk, layer) in disks.Zip(layers))
         {
             await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
-            overlays.Add((disk, await Host.Volumes.OpenAsync(layer.Volume)));
+            overlays.Add((disk, guest.Admit(await Host.Volumes.OpenAsync(layer.Volume))));
         }
         var control = await guest.ControlAsync();
         var take = await control.PrepareOverlaysAsync(Work, overlays);

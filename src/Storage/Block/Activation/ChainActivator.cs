@@ -26,7 +26,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
 
     /// <param name="exclusive">Of the volume itself: what is below it is only read, and several disks may share it.</param>
     /// <param name="incoming">G4: read-only until its guest has come from another host.</param>
-    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false, bool incoming = false)
+    public async Task<ActivateVolumeReply> ActivateAsync(
+        string reference, bool readOnly, bool exclusive = false, bool incoming = false, DataRoute route = DataRoute.Default)
     {
         await changing.WaitAsync();
         try
@@ -52,10 +53,11 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                         added.Add(layer.Uuid);
                         below.Add(layer.Uuid);
                     }
-                    await activator.ActivateAsync(layer.Name, readOnly: true);
+                    await activator.ActivateAsync(layer.Name, readOnly: true, route: route);
                 }
                 var isNew = activator.Find(chain[0].Uuid) is null;
-                var active = await activator.ActivateAsync(chain[0].Name, readOnly, exclusive, onSocket: incoming);
+                var active = await activator.ActivateAsync(
+                    chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route);
                 if (isNew)
                 {
                     added.Insert(0, active.Volume);
@@ -68,7 +70,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 }
                 if (incoming)
                 {
-                    activator.StandBy(active);
+                    await activator.StandByAsync(active.Volume, holdsReads: false);
                 }
                 below.Remove(active.Volume);
                 return Describe(active, chain, incoming);
@@ -144,8 +146,9 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         await changing.WaitAsync();
         try
         {
-            await activator.TurnAsync(volume, readOnly: use == LayerUse.Below, alone: use == LayerUse.Target);
-            _ = use == LayerUse.Top ? below.Remove(volume) : below.Add(volume);
+            await (use == LayerUse.Yielded ? activator.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
+            await activator.TurnAsync(volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
+            _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
         }
         finally
         {

@@ -9,6 +9,9 @@ sealed partial class VolumeActivator
     /// <summary>Where the kernel maps volumes; null where this process serves them all.</summary>
     public VolumeMaps? Mapped { get; init; }
 
+    /// <summary>QEMU runs as a user that may open sockets. Only a manager, such as libvirt, gives it access to block devices.</summary>
+    public bool PrefersSockets { get; init; }
+
     /// <summary>A few reads; a volume without a reserve is better than one that keeps others waiting.</summary>
     static readonly TimeSpan ImageEndLimit = TimeSpan.FromSeconds(2);
 

@@ -32,10 +32,23 @@ sealed partial class VolumeActivator
         }
     }
 
-    /// <inheritdoc cref="VolumeExport.StandBy"/>
-    public void StandBy(ActiveVolume there) =>
-        (there.Export as VolumeExport ?? throw Refusal.Conflict($"volume {there.Volume} is active here read-only; deactivate it first."))
-        .StandBy(async () => TableOf(await LunReader.SettledViewAsync(domain, clock), there.Volume));
+    /// <inheritdoc cref="ILiveVolume.StandByAsync"/>
+    public async Task StandByAsync(Guid volume, bool holdsReads)
+    {
+        var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
+        if (!await there.Export.StandByAsync(async () => TableOf(await LunReader.SettledViewAsync(domain, clock), volume), holdsReads))
+        {
+            throw Refusal.Conflict($"volume {volume} is mapped without a tail device, which a migration needs. Deactivate it if it was "
+                + "activated by hand, and set \"activation\": \"auto\" for the node.");
+        }
+    }
+
+    public async Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) =>
+        (Find(volume)?.Slot ?? (await LunReader.ViewAsync(domain, $"{volume}")).Find($"{volume}").Tags.Slot) is not { } slot ? [] :
+        [
+            .. (await maps.ReadAllAsync()).UsersOf(slot).Where(user => user.Host != maps.HostId && user.Use != SlotUse.Working)
+                .Select(user => (user.Host, user.Use != SlotUse.ReadOnly)),
+        ];
 
     /// <summary>R10, but without the entry "working": a node that starts again does not serve that, and here a guest reads the volume.</summary>
     async Task<DomainView> RaiseAsync(ActiveVolume there, bool alone)

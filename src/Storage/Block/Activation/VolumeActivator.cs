@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
+using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
@@ -35,6 +36,8 @@ sealed partial class VolumeActivator(
 
     /// <inheritdoc cref="AnswerCheck.ObjectionAsync"/>
     public ValueTask<Refusal?> ObjectionAsync(ExtendVolumeReply reply) => answers.ObjectionAsync(reply);
+
+    public string SocketOf(Guid volume) => Path.Combine(socketDirectory, $"{volume}.sock");
 
     public ActiveVolume? FindBySocket(string path) => active.Values.FirstOrDefault(a => a.Served.IsAt(path));
 
@@ -85,8 +88,8 @@ sealed partial class VolumeActivator(
     }
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
-    /// <param name="onSocket">The kernel does not map it, whatever the node's way is.</param>
-    public async Task<ActiveVolume> ActivateAsync(string reference, bool readOnly, bool exclusive = false, bool onSocket = false)
+    public async Task<ActiveVolume> ActivateAsync(
+        string reference, bool readOnly, bool exclusive = false, DataRoute route = DataRoute.Default)
     {
         if (readOnly && exclusive)
         {
@@ -120,7 +123,7 @@ sealed partial class VolumeActivator(
                     : throw Refusal.Conflict(
                         $"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
             }
-            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, onSocket);
+            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, route);
         }
         finally
         {
@@ -138,7 +141,7 @@ sealed partial class VolumeActivator(
     ///                                 entry cleared
     /// other maps: nobody
     /// </code>Served by that text, the guest would read zeros where its data are. Behind the maps nobody else can begin to use the volume.</remarks>
-    async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, bool onSocket)
+    async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, DataRoute route)
     {
         if (!maps.TryHold(slot))
         {
@@ -180,7 +183,7 @@ sealed partial class VolumeActivator(
                 // R12: read again, since the storage may have kept us waiting past the deadline.
                 throw Refusal.Unavailable("this node lost its host id while activating the volume. See 'spm status', and try again.");
             }
-            var there = await ServeAsync(view, now, slot, readOnly, lease, onSocket: onSocket);
+            var there = await ServeAsync(view, now, slot, readOnly, lease, route: route);
             if (lease is not null)
             {
                 _ = WatchAsync(there, lease);
@@ -294,16 +297,20 @@ sealed partial class VolumeActivator(
     }
 
     /// <param name="again">A former life of this node had it active. A guest may wait at its socket.</param>
-    async Task<ActiveVolume> ServeAsync(DomainView view, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false, bool onSocket = false)
+    async Task<ActiveVolume> ServeAsync(
+        DomainView view, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false,
+        DataRoute route = DataRoute.Default)
     {
         var group = view.Group;
-        var mayTurn = volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
+        var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
+        var mayTurn = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
         var size = SizeOf(volume, group);
-        var socket = Path.Combine(socketDirectory, volume.Name + ".sock");
+        var socket = SocketOf(volume.Uuid);
         // A map would show that rest, and the next extend would zero what a guest has written there.
         var isCutShort = table.AllocatedBytes > size;
         var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
+        var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
         onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && server.IsAwaited(socket);
         if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
         {
@@ -319,7 +326,8 @@ sealed partial class VolumeActivator(
             }
             table = isCutShort ? new SegmentTable(table.Locate(0, size), table.Epoch, table.Seqno) : table;
             var map = await mapped.OpenAsync(
-                group, lv, table, size, readOnly, isThin: volume.Slot is { Format: VolumeFormat.Cow }, new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table), mayTurn);
+                group, lv, table, size, readOnly, isThin: isManaged || volume.Slot is { Format: VolumeFormat.Cow },
+                new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table), mayTurn);
             return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, map, map);
         }
         var options = new VolumeExportOptions(volume.Name, size)

@@ -20,12 +20,12 @@ sealed class GuestPath
     {
         this.log = log;
         var isAuto = options.Activation == "auto";
+        PrefersSockets = isAuto && options.GuestGroup is not null;
         noRings = !options.Ring ? "the setting 'ring' is false"
             : isBlockDevice && !Lun.HasHostsDeviceNodes ? "/dev is not the host's own"
             : Ring.WhyNot();
         noMaps = !isAuto ? null
             : !isBlockDevice ? "the LUN is a file"
-            : options.GuestGroup is not null ? "--guest-group gives QEMU access to sockets, not to block devices"
             : HoldGuard.MissingTool() is { } tool ? $"{tool} is not installed"
             : null;
         if (options.Activation != "nbd" && noMaps is null)
@@ -46,7 +46,12 @@ sealed class GuestPath
     /// <summary>Looked at also where nothing is mapped: a former life of this node may have mapped what its guests still have open.</summary>
     public VolumeMaps? Maps { get; }
 
-    public DataPathReply Describe() => new(Maps is { MapsNew: true } ? "dm" : "nbd", noRings is null ? "io_uring" : "threads", noMaps, noRings);
+    /// <inheritdoc cref="Activation.VolumeActivator.PrefersSockets"/>
+    public bool PrefersSockets { get; }
+
+    public DataPathReply Describe() => new(
+        Maps is { MapsNew: true } && !PrefersSockets ? "dm" : "nbd", noRings is null ? "io_uring" : "threads",
+        noMaps ?? (PrefersSockets ? "--guest-group is set (this does not apply to libvirt's guests, which are mapped)" : null), noRings);
 
     public UnixVolumeServer Server(SocketGroup? guests) => new()
     {

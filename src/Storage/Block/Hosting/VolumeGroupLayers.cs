@@ -10,17 +10,35 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 {
     public bool IsRestored => activator.HasRestored;
 
+    public bool AreFiles => false;
+
+    public Task HoldWritesAsync(Guid volume) => activator.StandByAsync(volume, holdsReads: false);
+
     public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await LunReader.ViewAsync(domain)).Volumes;
 
     public Guid? At(string path) => activator.FindBySocket(path)?.Volume;
 
+    public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);
+
     public Task<IReadOnlyList<Guid>> DisksAsync() => chains.DisksAsync();
 
-    public async Task<DiskLayer> OpenAsync(Guid volume)
+    public async Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default)
     {
-        await activator.ActivateAsync($"{volume}", readOnly: false);
-        return chains.Layer((await LunReader.ViewAsync(domain)).Find($"{volume}"));
+        var found = (await LunReader.ViewAsync(domain)).Find($"{volume}");
+        var isOnMap = route == DataRoute.Default && activator.Find(found.Parent) is { Export.OutlivesNode: true };
+        await activator.ActivateAsync($"{volume}", readOnly: false, route: isOnMap ? DataRoute.Managed : route);
+        return chains.Layer(found);
     }
+
+    public DiskLayer Present(VolumeInfo volume)
+    {
+        var isMapped = activator.Find(volume.Uuid)?.Export.OutlivesNode ?? activator.Mapped is { MapsNew: true };
+        var path = activator.Find(volume.Uuid)?.Served.SocketPath ?? (isMapped ? "" : activator.SocketOf(volume.Uuid));
+        return new(volume.Uuid, path, isMapped, volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false);
+    }
+
+    public Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route) =>
+        chains.ActivateAsync($"{volume}", readOnly || incoming, incoming: incoming, route: route);
 
     public Task<ActivateVolumeReply> StandByAsync(string reference) => chains.ActivateAsync(reference, readOnly: true, incoming: true);
 

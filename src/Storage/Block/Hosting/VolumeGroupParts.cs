@@ -1,6 +1,7 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Guests;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Libvirt;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Monitor;
@@ -39,12 +40,17 @@ static class VolumeGroupParts
         };
         activator = new VolumeActivator(
             domain, membership, maps, way.Server(node.GuestGroup), volume => growth.ForHeldWrites(volume, size => guests!.Grew(new VolumeKey(domain.Uuid, volume), size)),
-            node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log) { Mapped = mapped };
+            node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log)
+        {
+            Mapped = mapped, PrefersSockets = way.PrefersSockets,
+        };
         guests = new GuestService(
-            path => new UnixQmpTransport(path), path => activator.FindBySocket(path) is { ReadOnly: false } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
+            path => new UnixQmpTransport(path),
+            path => activator.FindBySocket(node.Links.Resolve(path)) is { ReadOnly: false } active
+                ? new VolumeKey(domain.Uuid, active.Volume) : null,
             growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, ThisHost.BootClock, new MonitorInstruments(metrics.Meter), log)
         {
-            Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history,
+            Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, Libvirt = new SystemLibvirt(ThisHost.BootClock),
         };
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);

@@ -8,13 +8,27 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
 {
     public bool IsRestored => true;
 
+    public bool AreFiles => true;
+
+    public Task HoldWritesAsync(Guid volume) => throw new InvalidOperationException("writes to files cannot be held");
+
     public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await domain.Storage.VolumesAsync()).All;
 
     public Guid? At(string path) => activator.FindByPath(path)?.Volume;
 
+    public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);
+
     public Task<IReadOnlyList<Guid>> DisksAsync() => Task.FromResult<IReadOnlyList<Guid>>([.. activator.Active.Where(there => !there.IsBelow).Select(there => there.Volume)]);
 
-    public async Task<DiskLayer> OpenAsync(Guid volume)
+    public DiskLayer Present(VolumeInfo volume) => new(
+        volume.Uuid, activator.Find(volume.Uuid) is { } there ? activator.PathOf(there.File) : "", IsDevice: false,
+        volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false)
+    { IsFile = true };
+
+    public Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route) =>
+        incoming ? StandByAsync($"{volume}") : host.ActivateAsync($"{volume}", readOnly, exclusive: false);
+
+    public async Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default)
     {
         await activator.OpenAsync(volume);
         return host.Layer(activator.Find(volume)!, readOnly: false);

@@ -1,5 +1,6 @@
 using OvirtSpm.Guests;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Libvirt;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Node.Kinds;
@@ -18,13 +19,15 @@ static class FileParts
         var activator = new FileActivator(domain, membership, uses);
         var refusals = new GrowthRefusals(ThisHost.BootClock) { History = history };
         var guests = new GuestService(
-            path => new UnixQmpTransport(path), path => activator.FindByPath(path) is { } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
+            path => new UnixQmpTransport(path),
+            path => activator.FindByPath(node.Links.Resolve(path)) is { } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
             new WaitingGuests(
                 $"the file system of {domain.Path}", async () => (await domain.Share.SpaceAsync()).FreeBytes,
                 volume => volume.Domain == domain.Uuid && activator.Find(volume.Volume) is { File.Info.Slot: { } slot } ? FileSpace.MostBytes(slot.CapacityBytes) : null, refusals, ThisHost.BootClock), new FileProbe(domain, membership, activator, ThisHost.BootClock), GrowthPolicy.Default, ThisHost.BootClock,
             new MonitorInstruments(node.Metrics.Meter), log)
         {
             Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, GrowsAlone = volume => activator.Find(volume)?.File.Info.AllocatedBytes ?? 0,
+            Libvirt = new SystemLibvirt(ThisHost.BootClock),
         };
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var counters = Counters(node);

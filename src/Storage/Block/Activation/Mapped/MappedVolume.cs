@@ -95,6 +95,8 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         }
     }
 
+    public Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads) => Task.FromResult(false);
+
     /// <summary>The same table with another access; returns when every write below the old one has.</summary>
     public static void Turn(IDeviceMapper mapper, string uuid, bool readOnly)
     {

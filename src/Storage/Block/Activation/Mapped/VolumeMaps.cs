@@ -35,6 +35,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         {
             // One that nobody has open is made again.
             var isOpen = !TailStack.TryRemove(mapper, identity);
+            mayTurn |= isOpen && TailStack.WasStandby(mapper, identity);
             // Whoever has the volume's own map open goes on with that.
             var holds = HoldsNew && mapsNew && (!readOnly || mayTurn) && (isOpen || isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 });
             if (mayTurn && !readOnly)

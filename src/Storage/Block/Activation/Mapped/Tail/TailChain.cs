@@ -18,13 +18,13 @@ internal sealed record TailChain(long EndBytes, IReadOnlyList<TailLink> Links, b
     public static TailChain? Read(MapState guest, string volume, IReadOnlyList<MapState> layers)
     {
         var links = new List<TailLink>();
-        if (guest.Live is not [var first, ..] || TailTable.DeviceOf(first) != volume || guest.Live.Count > 2)
+        if (guest.Live.Count is not (1 or 2) || TailTable.ShapeOf(guest.Live, volume) is (0, null))
         {
             return null;
         }
-        var end = first.LengthSectors * TailTable.SectorBytes;
+        var (end, firstGate) = TailTable.ShapeOf(guest.Live, volume);
         // A gate leads to its hold, and the hold, once it passes, to the volume and the next gate.
-        for (var next = guest.Live.Count == 2 ? TailTable.DeviceOf(guest.Live[1]) : null; next is not null;)
+        for (var next = firstGate; next is not null;)
         {
             if (layers.FirstOrDefault(map => map.Number == next) is not { Live: [var through] } gate
                 || layers.FirstOrDefault(map => map.Number == TailTable.DeviceOf(through)) is not { Live.Count: 1 or 2 } hold)

@@ -25,7 +25,7 @@ internal sealed class TailStack
     private readonly long? _reserveBytes;
     private TailChain _chain;
     private (long EndBytes, string? Gate) _shaped;
-    private long _allocatedBytes;
+    private long _allocatedBytes, _readableBytes;
 
     private TailStack(IDeviceMapper mapper, MapIdentity volume, string number, TailChain chain, (long EndBytes, string? Gate) shaped, long allocatedBytes, long sizeBytes, long? reserveBytes)
     {
@@ -40,6 +40,12 @@ internal sealed class TailStack
     public bool IsReadOnly { get; private set; }
 
     public bool IsDropped => _chain.IsDropped;
+
+    /// <summary>G4: no write reaches the volume, and only <see cref="Turn"/> changes that.</summary>
+    public bool IsStandby => _chain is { EndBytes: 0, IsDropped: false };
+
+    /// <summary>In standby, reads wait, too.</summary>
+    public bool HoldsReads => IsStandby && _readableBytes == 0;
 
     public bool IsShaped => _shaped == (_chain.EndBytes, HeldGate(_chain));
 
@@ -78,9 +84,10 @@ internal sealed class TailStack
         {
             return null;
         }
-        var size = guest.Live.Count == 2 ? guest.Live.Sum(target => target.LengthSectors) * TailTable.SectorBytes : sizeBytes;
-        var shaped = (guest.Live[0].LengthSectors * TailTable.SectorBytes, guest.Live.Count == 2 ? TailTable.DeviceOf(guest.Live[1]) : null);
+        var shaped = TailTable.ShapeOf(guest.Live, own.Number);
+        var size = shaped.Gate is not null ? guest.Live.Sum(target => target.LengthSectors) * TailTable.SectorBytes : sizeBytes;
         var stack = new TailStack(mapper, volume, own.Number, chain, shaped, allocatedBytes, size, reserveBytes) { IsReadOnly = guest.ReadOnly };
+        stack._readableBytes = guest.Live[0].Type == "delay" ? guest.Live[0].LengthSectors * TailTable.SectorBytes : 0;
         if (guest.HasInactive)
         {
             // Killed between load and resume: what waits to be made live has maps open that are to go.
@@ -110,12 +117,49 @@ internal sealed class TailStack
         return stack;
     }
 
+    /// <summary>Is a volume's guest map still in the form that <see cref="StandBy"/> gave it?</summary>
+    public static bool WasStandby(IDeviceMapper mapper, MapIdentity volume) =>
+        mapper.Find(TailLayers.GuestOf(volume).Uuid) is { HasLive: true } guest && mapper.Find(volume.Uuid) is { } own
+        && TailTable.ShapeOf(guest.Live, own.Number) is (0, not null);
+
+    /// <summary>G4: from now on every write waits. Returns when those that are in flight have completed.</summary>
+    /// <remarks>The device keeps its full size: QEMU reads zeros beyond the size that it has cached.</remarks>
+    public void StandBy(bool holdsReads)
+    {
+        if (IsStandby)
+        {
+            return;
+        }
+        Drop();
+        var (before, wasReadOnly) = (_chain, IsReadOnly);
+        try
+        {
+            AddLink(0);
+            _chain = _chain with { Links = [_chain.Links[^1]] };
+            (IsReadOnly, _readableBytes) = (false, holdsReads ? 0 : Math.Min(_allocatedBytes, _sizeBytes));
+            Reshape();
+        }
+        catch
+        {
+            (_chain, IsReadOnly) = (before, wasReadOnly);
+            throw;
+        }
+        RemoveEach(_mapper, [.. before.Links.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
+    }
+
     /// <summary>The volume's own map has grown: what waits and fits goes on, the rest waits behind the new end.</summary>
     public void Grown(long allocatedBytes)
     {
         _allocatedBytes = allocatedBytes;
-        // R15: the last extent is kept for the time when there is no answer; where the guest was let into it already, for as long as it has it.
-        var end = allocatedBytes >= _sizeBytes ? _sizeBytes : Math.Max(_chain.EndBytes, allocatedBytes - ReserveBytes);
+        if (!IsStandby)
+        {
+            // R15: the last extent is kept for the time when there is no answer, unless the guest was let into it already.
+            Open(allocatedBytes >= _sizeBytes ? _sizeBytes : Math.Max(_chain.EndBytes, allocatedBytes - ReserveBytes));
+        }
+    }
+
+    private void Open(long end)
+    {
         if (end == _chain.EndBytes && (!_chain.IsDropped || end == _sizeBytes || _reserveBytes is null))
         {
             return;
@@ -166,7 +210,7 @@ internal sealed class TailStack
     /// <summary>R15: what waits goes into the reserve; what is behind that fails, and so will every later write until there is space.</summary>
     public void Drop()
     {
-        if (HeldGate(_chain) is not null)
+        if (HeldGate(_chain) is not null && !IsStandby)
         {
             var end = Math.Min(_allocatedBytes, _sizeBytes);
             LetPass(_chain, end, null);
@@ -177,6 +221,15 @@ internal sealed class TailStack
     /// <summary>Another access or size: every hold has the size in it, so they go and one is made anew.</summary>
     public void Turn(bool readOnly, long sizeBytes)
     {
+        if (IsStandby)
+        {
+            if (readOnly)
+            {
+                return;
+            }
+            // No reserve until the next extend: the other host's guest may have written into the last extent.
+            Open(Math.Min(_allocatedBytes, _sizeBytes));
+        }
         if (sizeBytes != _sizeBytes || readOnly && !(EndsGuest && IsDropped))
         {
             Drop();
@@ -271,6 +324,11 @@ internal sealed class TailStack
             _chain = _chain with { EndBytes = end, IsDropped = true };
             return;
         }
+        AddLink(end);
+    }
+
+    private void AddLink(long end)
+    {
         var length = _sizeBytes - end;
         var number = _chain.Links.Select(link => link.Number).DefaultIfEmpty(0).Max() + 1;
         while (_mapper.Find(TailLayers.HoldOf(_volume, number).Uuid) is not null || _mapper.Find(TailLayers.GateOf(_volume, number).Uuid) is not null)
@@ -289,7 +347,9 @@ internal sealed class TailStack
         _chain = new TailChain(end, [.. _chain.Links, new TailLink(number, end, Require(_mapper, gate.Uuid).Number)], IsDropped: false);
     }
 
-    private IReadOnlyList<MapTarget> GuestTable(TailChain chain) => TailTable.Guest(_number, chain.EndBytes, HeldGate(chain), _sizeBytes);
+    private IReadOnlyList<MapTarget> GuestTable(TailChain chain) => chain.EndBytes == 0 && HeldGate(chain) is { } gate
+        ? TailTable.Standby(_number, _readableBytes, gate, _sizeBytes)
+        : TailTable.Guest(_number, chain.EndBytes, HeldGate(chain), _sizeBytes);
 
     private string GateOf(TailLink link) => TailLayers.GateOf(_volume, link.Number).Uuid;
 

@@ -18,6 +18,9 @@ internal enum TailStep
 
     /// <summary>Fail what waits, and hold again.</summary>
     FailReads,
+
+    /// <summary>The same in standby, for requests that a switchover does not explain.</summary>
+    FailStray,
 }
 
 /// <summary>What a look at it shows.</summary>
@@ -32,6 +35,13 @@ internal sealed record TailLook(InFlight Waiting, TimeSpan WaitedFor, bool IsSha
     /// <summary>A write came behind the end in the instant between a look and the change of the guest's map, which waits for it, and everything the
     /// guest does waits for that map. Longer than an answer of the SPM takes, so that usually it is just a growth.</summary>
     private static readonly TimeSpan ReshapePatience = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
+    /// G4: what a QEMU sends first at a switchover waits without a limit: a write on the destination, a read on the source.
+    /// </summary>
+    public TailStep NextInStandby(TimeSpan holdLimit, bool holdsReads) =>
+        !Waiting.IsNone && WaitedFor >= holdLimit && (holdsReads ? Waiting.Reads : Waiting.Writes) == 0 ? TailStep.FailStray
+            : TailStep.Nothing;
 
     public TailStep Next(TimeSpan holdLimit)
     {

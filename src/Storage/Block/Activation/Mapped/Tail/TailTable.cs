@@ -13,6 +13,25 @@ internal static class TailTable
         ? [Linear(0, endBytes, volume, 0)]
         : [Linear(0, endBytes, volume, 0), Linear(endBytes, sizeBytes - endBytes, gate, 0)];
 
+    /// <summary>G4: every write goes to the gate, and so does every read at or beyond <paramref name="readableBytes"/>.</summary>
+    /// <remarks>The <c>delay</c> target, here without a delay, can send reads and writes to different devices.</remarks>
+    public static IReadOnlyList<MapTarget> Standby(string volume, long readableBytes, string gate, long sizeBytes) =>
+    [
+        .. new[]
+        {
+            new MapTarget(0, readableBytes / SectorBytes, "delay", $"{volume} 0 0 {gate} 0 0"),
+            Linear(readableBytes, sizeBytes - readableBytes, gate, readableBytes),
+        }.Where(target => target.LengthSectors > 0),
+    ];
+
+    /// <summary>How far a guest's map leads its writes straight to the volume, and the gate that takes the rest.</summary>
+    public static (long EndBytes, string? Gate) ShapeOf(IReadOnlyList<MapTarget> guest, string volume) => guest[0] switch
+    {
+        { Type: "delay" } both => (0, both.Parameters.Split(' ').ElementAtOrDefault(3)),
+        var first when DeviceOf(first) != volume => (0, DeviceOf(first)),
+        var first => (first.LengthSectors * SectorBytes, guest.Count == 2 ? DeviceOf(guest[1]) : null),
+    };
+
     public static IReadOnlyList<MapTarget> Gate(string hold, long lengthBytes) => [Linear(0, lengthBytes, hold, 0)];
 
     /// <summary>R14: of a map that is suspended. One of a device would let every flush of the guest wait; this one takes none.</summary>

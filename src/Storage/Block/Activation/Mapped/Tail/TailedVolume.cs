@@ -44,7 +44,7 @@ internal sealed class TailedVolume : IMappedVolume
 
     public SegmentTable Table => _volume.Table;
 
-    public long AllocatedBytes => _stack.EndBytes;
+    public long AllocatedBytes => _stack.IsStandby ? _volume.AllocatedBytes : _stack.EndBytes;
 
     public long ReserveBytes => _stack.ReserveBytes;
 
@@ -52,7 +52,7 @@ internal sealed class TailedVolume : IMappedVolume
 
     public bool IsClosed => _closed;
 
-    public int HeldWrites => (int)_waiting.Writes;
+    public int HeldWrites => (int)(_waiting.Writes + (_stack.IsStandby ? _waiting.Reads : 0));
 
     public bool OutlivesNode => true;
 
@@ -83,17 +83,13 @@ internal sealed class TailedVolume : IMappedVolume
     public async Task TurnAsync(bool readOnly, long maximumBytes)
     {
         await _volume.TurnAsync(readOnly, maximumBytes);
-        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : _options.Look, _clock))
-        {
-            await LockedAsync(() =>
-            {
-                isDone = _reshapingSince is null;
-                if (isDone && !_closed)
-                {
-                    _stack.Turn(readOnly, maximumBytes);
-                }
-            });
-        }
+        await BetweenReshapesAsync(() => _stack.Turn(readOnly, maximumBytes));
+    }
+
+    public async Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads)
+    {
+        await BetweenReshapesAsync(() => _stack.StandBy(holdsReads));
+        return true;
     }
 
     public bool IsAt(string path) => path == SocketPath || path == _volume.SocketPath;
@@ -165,6 +161,21 @@ internal sealed class TailedVolume : IMappedVolume
         }
     }
 
+    private async Task BetweenReshapesAsync(Action change)
+    {
+        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : _options.Look, _clock))
+        {
+            await LockedAsync(() =>
+            {
+                isDone = _reshapingSince is null;
+                if (isDone && !_closed)
+                {
+                    change();
+                }
+            });
+        }
+    }
+
     private async Task EndAsync()
     {
         _stop.Cancel();
@@ -222,7 +233,7 @@ internal sealed class TailedVolume : IMappedVolume
         var look = new TailLook(
             _waiting, _waitingSince is { } since ? _clock.GetElapsedTime(since, now) : TimeSpan.Zero, _stack.IsShaped, _stack.IsDropped,
             _reshapingSince is { } begun ? _clock.GetElapsedTime(begun, now) : null, _isAsking, _poolFull);
-        switch (look.Next(_options.HoldLimit))
+        switch (_stack.IsStandby ? look.NextInStandby(_options.HoldLimit, _stack.HoldsReads) : look.Next(_options.HoldLimit))
         {
             case TailStep.Ask:
                 _isAsking = true;
@@ -237,6 +248,11 @@ internal sealed class TailedVolume : IMappedVolume
                     + "guest writes past the end fail");
                 _stack.Drop();
                 Ended(_poolFull ? "full" : "limit");
+                break;
+            case TailStep.FailStray:
+                _options.Log.Warn($"volume {_volume.Identity.Volume}: requests that waited for a migration timed out, and fail");
+                _stack.Fail();
+                Ended("limit");
                 break;
             case TailStep.FailReads:
                 _options.Log.Warn(

@@ -1,0 +1,25 @@
+namespace OvirtSpm.Api.Http;
+
+/// <summary>The disks that managers use on one host.</summary>
+interface IAttachments
+{
+    /// <param name="disk">As for a volume, or the UUID of its image.</param>
+    Task<AttachmentReply> AttachAsync(string disk, AttachRequest request);
+
+    Task<AttachmentReply> GetAsync(string disk);
+
+    Task<AttachmentReply> DetachAsync(string disk);
+
+    Task<PeerReply> AnswerAsync(PeerStep step);
+}
+
+/// <summary>The libvirt domains of one host.</summary>
+interface ILibvirtGuests
+{
+    Task<LibvirtReply> HookAsync(LibvirtHookRequest request);
+
+    Task<PlugDiskReply> PlugAsync(PlugDiskRequest request);
+
+    /// <summary>Creates a path for every disk of the pool.</summary>
+    Task<LibvirtReply> PublishAsync();
+}

@@ -1,0 +1,45 @@
+using System.Text.Json.Nodes;
+
+namespace OvirtSpm.Contracts;
+
+/// <summary>Makes a disk usable on a host for a manager. Repeating it changes nothing.</summary>
+/// <param name="As">Only <c>image</c>: the manager's QEMU opens the image itself.</param>
+/// <param name="Incoming">The disk's guest is about to migrate here. The disk follows without another request.</param>
+/// <param name="Qmp">
+/// A QMP socket of the guest for the node alone; it need not exist yet. Required with <paramref name="Incoming"/>.
+/// </param>
+public sealed record AttachRequest(string As = "image", bool ReadOnly = false, bool Incoming = false, string? Qmp = null)
+{
+    /// <summary>Reason of a refusal: a guest or program has the disk open, or it was activated by hand.</summary>
+    public const string InUse = "IN_USE";
+
+    /// <summary>Reason of a refusal: the disk is active on a host whose node is not running.</summary>
+    public const string HostDead = "HOST_DEAD";
+}
+
+/// <param name="Disk">The name that survives snapshots: the image's UUID, or the volume's for a snapshot.</param>
+/// <param name="State"><c>none</c>, <c>writer</c>, <c>reader</c> or <c>incoming</c>.</param>
+/// <param name="Format"><c>qcow2</c> or <c>raw</c>.</param>
+/// <param name="Path">A link to the file or block device, or the NBD socket.</param>
+/// <param name="Uri">For <c>qemu-img</c>.</param>
+/// <param name="Blockdev">QEMU's protocol node.</param>
+/// <param name="LibvirtType">The <c>type</c> of a libvirt disk element: <c>file</c>, <c>block</c> or <c>network</c>.</param>
+public sealed record AttachmentReply(
+    string Disk, string Volume, string State, string Format, long VirtualSizeBytes, string Path, string Uri, JsonObject Blockdev,
+    string LibvirtType);
+
+/// <summary>One call of libvirt's qemu hook.</summary>
+/// <param name="Operation"><c>migrate</c>, <c>prepare</c> or <c>release</c>; others are ignored.</param>
+/// <param name="Xml">Of the domain.</param>
+public sealed record LibvirtHookRequest(string Operation, string Xml);
+
+/// <param name="Directory">Where this host has the paths of the disks.</param>
+public sealed record LibvirtReply(string Directory);
+
+/// <summary>Adds a disk to a libvirt domain, or renews its element.</summary>
+/// <param name="Domain">Name or UUID.</param>
+public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = false, bool ReadOnly = false);
+
+/// <param name="Target">For example, <c>vdb</c>.</param>
+/// <param name="Live">The running guest has the disk.</param>
+public sealed record PlugDiskReply(string Domain, string Target, bool Live);

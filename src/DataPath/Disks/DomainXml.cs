@@ -1,0 +1,84 @@
+using System.Xml;
+using System.Xml.Linq;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.DataPath.Disks;
+
+/// <summary>What a node reads from a libvirt domain's XML.</summary>
+/// <remarks>Source: formatdomain.html of libvirt.</remarks>
+sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<DomainDisk> Disks)
+{
+    public static readonly XNamespace Qemu = "http://libvirt.org/schemas/domain/qemu/1.0";
+
+    /// <summary>The domain has a second QMP socket, as <c>spm guest watch</c> needs it.</summary>
+    public bool HasOwnMonitor =>
+        Root.Elements(Qemu + "commandline").Elements(Qemu + "arg").Any(arg => (string?)arg.Attribute("value") is "-qmp" or "-mon");
+
+    public string Machine => (string?)Root.Element("os")?.Element("type")?.Attribute("machine") ?? "";
+
+    /// <exception cref="Refusal">It is no domain.</exception>
+    public static DomainXml Parse(string xml)
+    {
+        try
+        {
+            using var reader = XmlReader.Create(new StringReader(xml));
+            var root = XElement.Load(reader);
+            return Guid.TryParse((string?)root.Element("uuid"), out var uuid) && (string?)root.Element("name") is { Length: > 0 } name
+                ? new(root, uuid, name, [.. root.Elements("devices").Elements("disk").Select(disk => new DomainDisk(disk))])
+                : throw new XmlException("It has no name or no UUID.");
+        }
+        catch (XmlException wrong)
+        {
+            throw Refusal.Invalid($"the input is not the XML of a libvirt domain: {wrong.Message}");
+        }
+    }
+}
+
+/// <summary>A <c>disk</c> element.</summary>
+sealed class DomainDisk(XElement element)
+{
+    public XElement Element => element;
+
+    /// <summary>For example, <c>vda</c>.</summary>
+    public string Target => (string?)element.Element("target")?.Attribute("dev") ?? "";
+
+    public bool IsCdrom => (string?)element.Attribute("device") == "cdrom";
+
+    public bool ReadOnly => IsCdrom || element.Element("readonly") is not null;
+
+    /// <summary>The top first; empty for a drive without a medium.</summary>
+    public IReadOnlyList<DomainLayer> Layers => field ??= [.. Images().Select(DomainLayer.Of).TakeWhile(layer => layer.Path.Length > 0)];
+
+    /// <summary>An empty <c>backingStore</c> tells libvirt that nothing is below the last layer, whatever its header says.</summary>
+    public bool IsTerminated => Images().Count() > Layers.Count;
+
+    public string? Driver(string attribute) => (string?)element.Element("driver")?.Attribute(attribute);
+
+    IEnumerable<XElement> Images()
+    {
+        for (var image = element; image is not null; image = image.Element("backingStore"))
+        {
+            yield return image;
+        }
+    }
+}
+
+/// <summary>One image of a disk's chain.</summary>
+/// <param name="Type"><c>file</c>, <c>block</c>, <c>network</c> or <c>volume</c>.</param>
+/// <param name="Path">Of the file, device or socket; <c>POOL/NAME</c> for a volume of a libvirt pool.</param>
+/// <param name="Index">Identifies the image while the domain runs.</param>
+sealed record DomainLayer(string Type, string Format, string Path, string? Index)
+{
+    public static DomainLayer Of(XElement image)
+    {
+        var source = image.Element("source");
+        var path = (string?)source?.Attribute("file") ?? (string?)source?.Attribute("dev")
+            ?? (string?)source?.Element("host")?.Attribute("socket")
+            ?? (source?.Attribute("pool") is { } pool ? $"{pool.Value}/{source.Attribute("volume")?.Value}" : null)
+            ?? (string?)source?.Attribute("name");
+        return new(
+            (string?)image.Attribute("type") ?? "file",
+            (string?)(image.Element("driver") ?? image.Element("format"))?.Attribute("type") ?? "raw", path ?? "",
+            (string?)source?.Attribute("index") ?? (string?)image.Attribute("index"));
+    }
+}

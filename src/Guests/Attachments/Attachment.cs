@@ -1,0 +1,61 @@
+using System.Text.Json.Serialization;
+
+namespace OvirtSpm.Guests.Attachments;
+
+enum AttachmentState
+{
+    Writer,
+    Reader,
+
+    /// <summary>G4, on the destination: writes wait until the source has yielded.</summary>
+    Incoming,
+
+    /// <summary>G4, on the source: requests wait until the guest exits or the disk is taken back.</summary>
+    Yielded,
+
+    /// <summary>The migration left the disk on the other host. Every request of this host's guest fails.</summary>
+    Lost,
+}
+
+/// <summary>One use of one disk on this host. It is recorded before the disk is activated, and removed after it is deactivated.</summary>
+/// <param name="Disk">See <see cref="DiskLookup.IdOf"/>.</param>
+/// <param name="Volume">The top when it was last checked.</param>
+/// <param name="Guest">Where the guest is watched: a QMP socket or a <see cref="LibvirtAddress"/>; empty for none.</param>
+sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState State)
+{
+    /// <summary>Changes with every start of the guest, so that a late cleanup spares the next one.</summary>
+    public Guid Start { get; init; } = Guid.NewGuid();
+
+    public string? GuestName { get; init; }
+
+    /// <summary>Name of the disk's link.</summary>
+    public string? Link { get; init; }
+
+    /// <summary>It was activated by hand before, and stays active afterwards.</summary>
+    public bool WasActive { get; init; }
+
+    /// <summary>Id of the host at the other end of a migration.</summary>
+    public int? Peer { get; init; }
+
+    /// <summary>QEMU was seen to take part in that migration.</summary>
+    public bool IsMigrating { get; init; }
+
+    /// <summary>The guest has exited, and the attachment ends as soon as it can.</summary>
+    public bool HasEnded { get; init; }
+
+    /// <summary>The guest wrote to an external snapshot. The disk stays attached, because the pool's copy is outdated.</summary>
+    public bool IsCovered { get; init; }
+
+    [JsonIgnore]
+    public bool IsLibvirt => LibvirtAddress.DomainOf(Guest) is not null;
+
+    /// <summary>Each libvirt domain has attachments of its own. All callers of the API share one per disk.</summary>
+    [JsonIgnore]
+    public (Guid Disk, string Owner) Key => (Disk, IsLibvirt ? Guest : "");
+
+    [JsonIgnore]
+    public bool IsLeaving => Peer is not null && State is AttachmentState.Writer or AttachmentState.Yielded;
+
+    [JsonIgnore]
+    public string User => GuestName is null ? "a program" : $"guest '{GuestName}'";
+}

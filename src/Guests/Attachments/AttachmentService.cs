@@ -1,0 +1,293 @@
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <param name="Guest">As in <see cref="Attachment"/>.</param>
+sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
+{
+    public string? GuestName { get; init; }
+
+    public DataRoute Route { get; init; } = DataRoute.Managed;
+
+    /// <summary>Name of the disk's link, and the place in the chain that it leads to; null for none.</summary>
+    public (string Name, int Depth)? Link { get; init; }
+}
+
+/// <summary>Activates disks for managers and deactivates them again. Both can be repeated at any point.</summary>
+sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList list)
+{
+    /// <summary>The task of a guest that has just exited is settled within 9 s.</summary>
+    static readonly TimeSpan TaskPatience = TimeSpan.FromSeconds(15), PhasePatience = TimeSpan.FromSeconds(1);
+
+    public LiveHost Host => host;
+
+    public AttachmentList List => list;
+
+    public Peers Peers { get; } = new(host);
+
+    public bool IsReady => tasks.IsReady && !host.Ending.IsCancellationRequested;
+
+    public void RefuseUnready(bool needsHostId)
+    {
+        if (!IsReady || needsHostId && !host.Membership.IsValid)
+        {
+            throw Refusal.Unavailable($"the node of host '{host.Membership.Identity.Name}' has not joined its pool yet, or is stopping. "
+                + "See 'spm status', and try again.");
+        }
+    }
+
+    public bool IsInTask(Attachment attachment) =>
+        tasks.Running.Any(task => task.Images.Contains(attachment.Disk) || task.Note.Qmp.Length > 0 && task.Note.Qmp == attachment.Guest);
+
+    /// <summary>Reads the pool's volumes once no task changes the chains of these disks.</summary>
+    /// <param name="ids">UUIDs of images or volumes.</param>
+    public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(IReadOnlyList<Guid> ids)
+    {
+        for (var began = host.Clock.GetTimestamp(); ; await host.PauseAsync(TimeSpan.FromMilliseconds(200)))
+        {
+            var busy = tasks.Running.SelectMany(task => task.Images).ToList();
+            var all = await host.Volumes.ReadAsync();
+            var images = all.Where(volume => ids.Contains(volume.Uuid)).Select(volume =>
+                volume.Slot?.Image ?? default).Concat(ids).ToList();
+            var marked = all.FirstOrDefault(volume => volume.Mark is not null && images.Contains(volume.Slot!.Image));
+            if (marked is null && !busy.Exists(images.Contains))
+            {
+                return all;
+            }
+            tasks.HasMetMark = true;
+            if (host.Clock.GetElapsedTime(began) > TaskPatience)
+            {
+                var why = marked?.Mark is { } mark ? LiveMarks.Describe(mark) : "a task is running on it. See 'spm task list'";
+                throw new Refusal(RefusalCode.Conflict, $"the disk cannot be attached now: {why}.") { Reason = LiveMarks.Busy };
+            }
+        }
+    }
+
+    /// <param name="chain">The top first.</param>
+    public async Task<Attachment> AttachAsync(AttachOrder order, IReadOnlyList<VolumeInfo> chain)
+    {
+        var top = chain[0];
+        var wanted = new Attachment(order.Disk, top.Uuid, order.Guest, order.ReadOnly ? AttachmentState.Reader : AttachmentState.Writer)
+        {
+            GuestName = order.GuestName, Link = order.Link?.Name,
+        };
+        using var held = await list.LockAsync(order.Disk);
+        if (await KeepAsync(wanted, order, top) is { } kept)
+        {
+            list.Put(wanted = kept);
+            await (kept is { State: AttachmentState.Incoming, Peer: { } source } ? AnnounceAsync(kept, source, top) : Task.CompletedTask);
+        }
+        else
+        {
+            wanted = await ActivateAsync(wanted, order, top);
+        }
+        var layers = chain.Select(host.Volumes.Present).Select(host.Links.Expose).ToList();
+        if (order.Link is var (name, depth) && (layers[depth].IsFile || layers[depth].IsDevice))
+        {
+            host.Links.Link(name, host.Links.Resolve(layers[depth].Path));
+        }
+        return wanted;
+    }
+
+    /// <summary>Ends an attachment, unless it has been replaced meanwhile.</summary>
+    /// <exception cref="Refusal">The disk is open.</exception>
+    public async Task DetachAsync(Attachment attachment)
+    {
+        using var held = await list.LockAsync(attachment.Disk);
+        await (list.Current(attachment) is { } current ? EndAsync(current) : Task.CompletedTask);
+    }
+
+    /// <summary>G4: the disk stays on the other host, and this host's QEMU may have cached an outdated image.</summary>
+    public async Task LoseAsync(IReadOnlyList<Attachment> attachments, string why)
+    {
+        using var held = await list.LockAsync(attachments.Select(one => one.Disk));
+        foreach (var one in attachments.Where(one => list.Current(one)?.State == one.State))
+        {
+            host.Log.Warn($"{one.User} loses volume {one.Volume} on this host: {why}");
+            await (host.Find(one.Volume) is null ? Task.CompletedTask : host.Node().DeactivateAsync($"{one.Volume}", force: true));
+            list.Update([one], lost => lost with { State = AttachmentState.Lost, Peer = null });
+        }
+    }
+
+    /// <returns>Null when the guest cannot be asked now.</returns>
+    public async Task<MigrationPhase?> PhaseAsync(Attachment attachment)
+    {
+        try
+        {
+            return host.Guests.At(attachment.Guest).Watch?.Session is { } session
+                ? await session.MigrationAsync(host.Ending).WaitAsync(PhasePatience, host.Clock) : null;
+        }
+        catch (Exception silent) when (silent is QmpSessionException or QmpCommandException or TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>In a directory the node cannot hold or fail requests. QEMU's locks keep a second writer out (F2).</summary>
+    public bool IsFile => host.Volumes.AreFiles;
+
+    public Refusal InUse(string message) =>
+        new(RefusalCode.Conflict, message) { Reason = AttachRequest.InUse, Host = host.Membership.Identity.Name };
+
+    static string Called(VolumeInfo top) => top.Alias is { } alias ? $"disk '{alias}'" : $"volume {top.Name}";
+
+    /// <summary>Ends the attachments that are in the way.</summary>
+    /// <returns>The caller's earlier attachment, if it is what is requested.</returns>
+    async Task<Attachment?> KeepAsync(Attachment wanted, AttachOrder order, VolumeInfo top)
+    {
+        foreach (var old in list.All.Where(old => old.Disk == order.Disk))
+        {
+            var isOwn = old.Key == wanted.Key;
+            if (old is { IsLeaving: true, Peer: { } peer } && (old.HasEnded || !isOwn || wanted.IsLibvirt)
+                && !await Peers.IsDownAsync(peer))
+            {
+                throw InUse($"{Called(top)} is being handed over to {(await Peers.NameAsync(peer)).Called}. Try again in a moment.");
+            }
+            var fits = old.State == wanted.State && !(old.IsLeaving && old.HasEnded)
+                || old is { State: AttachmentState.Incoming, HasEnded: false } && order.Incoming;
+            if (isOwn && fits && host.Find(top.Uuid) is not null)
+            {
+                var guest = wanted.Guest.Length > 0 ? wanted : old;
+                return old with
+                {
+                    Start = wanted.IsLibvirt ? wanted.Start : old.Start, Volume = top.Uuid, Link = wanted.Link ?? old.Link,
+                    Guest = guest.Guest, GuestName = guest.GuestName, HasEnded = false,
+                };
+            }
+            if (!isOwn && old.State == AttachmentState.Reader && order.ReadOnly)
+            {
+                continue;
+            }
+            if (!isOwn && old.IsLibvirt && (!old.HasEnded || old.IsCovered))
+            {
+                throw InUse($"{Called(top)} is in use by {old.User} on this host. Shut that guest down, or give each guest its own disk.");
+            }
+            await EndAsync(old);
+        }
+        return null;
+    }
+
+    async Task<Attachment> ActivateAsync(Attachment wanted, AttachOrder order, VolumeInfo top)
+    {
+        var source = order is { Incoming: true, ReadOnly: false } ? await Peers.WriterAsync(top.Uuid) : null;
+        var isActive = source is null && (await host.Volumes.DisksAsync()).Contains(top.Uuid);
+        if (isActive && !order.ReadOnly && await host.Volumes.IsOpenAsync(top.Uuid))
+        {
+            throw InUse($"{Called(top)} is open in another program on this host. Stop that program first.");
+        }
+        wanted = source is null ? wanted with { WasActive = list.All.Find(other => other.Disk == order.Disk)?.WasActive ?? isActive }
+            : wanted with { State = AttachmentState.Incoming, Peer = source, IsMigrating = wanted.IsLibvirt };
+        list.Put(wanted);
+        try
+        {
+            Task<ActivateVolumeReply> OnceAsync() => host.Hooks.ActivateAsync(
+                top.Name, host.Node(), _ => host.Find(top.Uuid) is not null,
+                () => host.Volumes.AttachAsync(top.Uuid, order.ReadOnly, source is not null, order.Route), host.Ending);
+            if (source is { } from)
+            {
+                await OnceAsync();
+                await AnnounceAsync(wanted, from, top);
+            }
+            else if (!isActive || host.Find(top.Uuid) is not { Exclusive: true })
+            {
+                await (order.ReadOnly || isActive ? OnceAsync() : TakeAsync(OnceAsync, order.Disk, top));
+            }
+            return wanted;
+        }
+        catch
+        {
+            list.Update([wanted], failed => failed with { HasEnded = true });
+            await EndAsync(wanted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
+
+    /// <summary>Idle attachments on other hosts give way. Readers are asked, too: during a switchover, a disk has no writer.</summary>
+    async Task TakeAsync(Func<Task> activate, Guid disk, VolumeInfo top)
+    {
+        int? downWriter = null;
+        foreach (var (other, writes) in await host.Volumes.OtherUsersAsync(top.Uuid))
+        {
+            if (!await Peers.IsDownAsync(other))
+            {
+                await AskUserAsync(other, new PeerStep.GiveWay(disk), top);
+            }
+            else if (writes)
+            {
+                downWriter = other;
+            }
+        }
+        try
+        {
+            // In a directory this succeeds once the server has released the locks of a host that is down.
+            await activate();
+        }
+        catch (Refusal taken) when (taken.Code == RefusalCode.Conflict && downWriter is { } down)
+        {
+            await AskUserAsync(down, new PeerStep.GiveWay(disk), top);
+            throw;
+        }
+    }
+
+    Task AnnounceAsync(Attachment incoming, int source, VolumeInfo top) =>
+        AskUserAsync(source, new PeerStep.Expect(incoming.Disk, top.Uuid, host.Id), top);
+
+    async Task AskUserAsync(int user, PeerStep step, VolumeInfo top)
+    {
+        var (name, called) = await Peers.NameAsync(user);
+        Refusal Taken(string reason, string why) =>
+            new(RefusalCode.Conflict, $"{Called(top)} is active on {called}: {why}") { Reason = reason, Host = name };
+        if (await Peers.IsDownAsync(user))
+        {
+            throw Taken(AttachRequest.HostDead, "its node is not running, so a guest there may still write. Start that node, or power the "
+                + $"host off and run 'spm host confirm-dead {name ?? $"{user}"}'.");
+        }
+        try
+        {
+            await Peers.AskAsync(user, step);
+        }
+        catch (Refusal refused)
+        {
+            throw Taken(AttachRequest.InUse, refused switch
+            {
+                { Silence: { } silence } => $"its node does not respond ({silence}). Start it, and try again.",
+                { Code: RefusalCode.Invalid } or { IsUnknownThere: true } =>
+                    "it runs an earlier release. Upgrade it, or deactivate the disk there.",
+                _ => refused.Message,
+            });
+        }
+    }
+
+    /// <summary>Under the disk's lock.</summary>
+    async Task EndAsync(Attachment attachment)
+    {
+        var top = DiskLookup.TryFind(attachment.Disk, await host.Volumes.ReadAsync());
+        var others = list.All.FindAll(other => other.Disk == attachment.Disk && other.Start != attachment.Start);
+        var staysActive = attachment is { WasActive: true, State: AttachmentState.Writer or AttachmentState.Reader } || others.Count > 0;
+        if (!staysActive && top is not null && (await host.Volumes.DisksAsync()).Contains(top.Uuid))
+        {
+            try
+            {
+                await host.Node().DeactivateAsync(top.Name);
+            }
+            catch (Refusal open) when (open.Code == RefusalCode.Conflict)
+            {
+                throw InUse(open.Message);
+            }
+        }
+        list.Remove(attachment);
+        if (attachment.Link is { } link && top?.Slot is not null && !others.Exists(other => other.Link == link))
+        {
+            host.Links.Unlink(link, top);
+        }
+        PruneLinks();
+        if (!attachment.IsLibvirt && !list.All.Exists(other => other.Guest == attachment.Guest))
+        {
+            await host.Guests.ForgetAtAsync(attachment.Guest);
+        }
+    }
+
+    /// <summary>The directory outlives a reboot, and a link there must not lead to a volume that is not active.</summary>
+    public void PruneLinks() => host.Links.Prune((name, id, isLink) =>
+        !isLink || (DiskLinks.Parse(name)!.Value.IsDisk ? list.All.Exists(one => one.Link == name) : host.Find(id) is not null));
+}

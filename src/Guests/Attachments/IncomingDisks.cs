@@ -1,0 +1,112 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <summary>G4 for attachments, on the destination of a migration: claims a guest's disks when it arrives or first writes.</summary>
+/// <remarks>
+/// libvirt runs no hook at the switchover, and QEMU may write before it resumes the guest, so nothing else can be awaited.
+/// </remarks>
+sealed class IncomingDisks(AttachmentService disks)
+{
+    static readonly TimeSpan Often = TimeSpan.FromMilliseconds(25), AskEvery = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan WorthReporting = TimeSpan.FromSeconds(5);
+
+    readonly LiveHost host = disks.Host;
+    readonly AttachmentList list = disks.List;
+
+    /// <summary>
+    /// The generation of the host id in which a claim was granted. Once that ends, the source may have taken the disk back.
+    /// </summary>
+    readonly ConcurrentDictionary<Guid, ulong> granted = [];
+
+    /// <summary>Runs until the guest has no incoming disk.</summary>
+    public async Task FollowAsync(string guest)
+    {
+        var asking = Task.FromResult<MigrationPhase?>(null);
+        var (askedAt, neededAt) = (host.Clock.GetTimestamp(), (long?)null);
+        await StandByAsync(guest);
+        for (; Incoming(guest) is [var first, ..] incoming; await host.PauseAsync(Often))
+        {
+            // A QEMU whose write is held may not respond, so the answer is not awaited.
+            var phase = asking.IsCompleted ? await asking : null;
+            if (asking.IsCompleted && host.Clock.GetElapsedTime(askedAt) >= AskEvery)
+            {
+                (asking, askedAt) = (disks.PhaseAsync(first), host.Clock.GetTimestamp());
+            }
+            if (phase is MigrationPhase.Incoming or MigrationPhase.Arrived)
+            {
+                list.Update(incoming, one => one with { IsMigrating = true });
+            }
+            if (phase != MigrationPhase.Arrived
+                && !incoming.Exists(one => host.Find(one.Volume) is { HeldWrites: > 0 } or { ReadOnly: false }))
+            {
+                continue;
+            }
+            neededAt ??= host.Clock.GetTimestamp();
+            try
+            {
+                await TakeOverAsync(Incoming(guest));
+            }
+            catch (Refusal later) when (later.Code == RefusalCode.Unavailable && host.Clock.GetElapsedTime(neededAt.Value) < WorthReporting)
+            {
+                // The source is not paused yet, or its node is restarting.
+            }
+        }
+    }
+
+    List<Attachment> Incoming(string guest) =>
+        list.All.Where(one => one.Guest == guest && one is { State: AttachmentState.Incoming, HasEnded: false }).ToList();
+
+    /// <summary>A node that has restarted serves them read-only.</summary>
+    async Task StandByAsync(string guest)
+    {
+        foreach (var one in Incoming(guest))
+        {
+            using var held = await list.LockAsync(one.Disk);
+            if (list.Current(one) is not null && host.Find(one.Volume) is { ReadOnly: true } && !disks.IsFile)
+            {
+                await host.Volumes.HoldWritesAsync(one.Volume);
+            }
+        }
+    }
+
+    async Task TakeOverAsync(List<Attachment> incoming)
+    {
+        disks.RefuseUnready(needsHostId: true);
+        var generation = host.Membership.Generation;
+        var waiting = incoming.FindAll(one =>
+            host.Find(one.Volume) is not { ReadOnly: false } && granted.GetValueOrDefault(one.Start) != generation);
+        if (waiting is [{ Peer: { } source } first, ..])
+        {
+            try
+            {
+                await disks.Peers.AskAsync(source, new PeerStep.Claim([.. waiting.Select(one => one.Disk)], host.Id, first.IsMigrating));
+                waiting.ForEach(one => granted[one.Start] = generation);
+            }
+            catch (Refusal refused)
+            {
+                if (refused.Reason != OutgoingDisks.Stays
+                    && !(await disks.Peers.IsDownAsync(source) && await disks.Peers.WriterAsync(first.Volume) is null))
+                {
+                    throw;
+                }
+                // A4: that the writer has gone does not make this QEMU's view of the image current. On files, its lock does.
+                if (!disks.IsFile)
+                {
+                    await disks.LoseAsync(incoming, refused.Reason == OutgoingDisks.Stays ? refused.Message : "the source host is down");
+                    return;
+                }
+            }
+        }
+        using var held = await list.LockAsync(incoming.Select(one => one.Disk));
+        foreach (var one in incoming.Where(one => list.Current(one) is { HasEnded: false }))
+        {
+            await host.Volumes.TurnAsync(one.Volume, LayerUse.Top);
+            list.Update([one], now => now with { State = AttachmentState.Writer, Peer = null, IsMigrating = false });
+            granted.TryRemove(one.Start, out _);
+            host.Log.Say($"{one.User} has arrived; volume {one.Volume} is writable here");
+        }
+        incoming.ForEach(one => host.Guests.At(one.Guest).Watch?.LookAnew());
+    }
+}

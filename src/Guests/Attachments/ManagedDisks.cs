@@ -1,0 +1,238 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using OvirtSpm.Coordination;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <summary>Attachments as the API offers them, and the loop that completes what requests have begun.</summary>
+sealed class ManagedDisks(AttachmentService disks) : IAttachments
+{
+    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(500), Retry = TimeSpan.FromSeconds(1);
+
+    readonly LiveHost host = disks.Host;
+    readonly OutgoingDisks outgoing = new(disks);
+    readonly IncomingDisks incoming = new(disks);
+    readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
+
+    public IEnumerable<WarningReply> Warnings =>
+    [
+        .. disks.List.All.Where(one => one.State == AttachmentState.Lost).Select(one => one.User).Distinct().Select(user =>
+            new WarningReply(
+            WarningReply.Bad, $"{user} has lost its disks here, because a migration left them on another host. Stop it on this host")),
+        .. disks.List.All.Where(one => one is { IsCovered: true, HasEnded: true }).Select(one => new WarningReply(
+            WarningReply.Bad, $"the newest data of {one.User} is in an external snapshot above volume {one.Volume}, not in the pool. "
+                + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'")),
+        .. work.Values.Select(one => one.Trouble).OfType<string>().Select(trouble => new WarningReply(WarningReply.Bad, trouble)),
+    ];
+
+    public async Task<AttachmentReply> AttachAsync(string disk, AttachRequest request)
+    {
+        if (Objection(request) is { } objection)
+        {
+            throw Refusal.Invalid(objection);
+        }
+        disks.RefuseUnready(needsHostId: true);
+        var (id, _) = await FindAsync(disk);
+        var all = await disks.SettledAsync([id]);
+        var top = DiskLookup.Find($"{id}", all);
+        var name = request.Qmp is { } qmp ? host.Guests.At(qmp).Name ?? Path.GetFileNameWithoutExtension(qmp) : null;
+        await disks.AttachAsync(
+            new AttachOrder(id, request.Qmp ?? "", request.ReadOnly, request.Incoming)
+            {
+                GuestName = name, Link = (Own(id)?.Link ?? DiskLinks.NameOf(id, top), 0),
+            },
+            GuestDisk.Chain(top, uuid => all.FirstOrDefault(volume => volume.Uuid == uuid)));
+        if (request.Qmp is not null)
+        {
+            host.Guests.Watch(new WatchGuestRequest(request.Qmp, name));
+        }
+        return Describe(id, top);
+    }
+
+    public async Task<AttachmentReply> GetAsync(string disk)
+    {
+        var (id, top) = await FindAsync(disk);
+        return Describe(id, top);
+    }
+
+    public async Task<AttachmentReply> DetachAsync(string disk)
+    {
+        disks.RefuseUnready(needsHostId: false);
+        var (id, top) = await FindAsync(disk);
+        foreach (var one in disks.List.All.Where(one => one.Disk == id))
+        {
+            if (one is { IsLibvirt: true, HasEnded: false })
+            {
+                throw disks.InUse($"the disk is in use by {one.User} on this host. libvirt detaches it when that guest stops.");
+            }
+            if (!one.IsLeaving)
+            {
+                await disks.DetachAsync(one);
+            }
+            else if (!disks.IsFile && await host.Volumes.IsOpenAsync(one.Volume))
+            {
+                throw disks.InUse($"the disk is in use by {one.User} on this host. Stop it first.");
+            }
+            else
+            {
+                await outgoing.ReleaseAsync([one]);
+            }
+        }
+        return Describe(id, top);
+    }
+
+    public async Task<PeerReply> AnswerAsync(PeerStep step)
+    {
+        disks.RefuseUnready(needsHostId: false);
+        await (step switch
+        {
+            PeerStep.Expect asked => outgoing.ExpectAsync(asked),
+            PeerStep.Claim asked => outgoing.YieldAsync(asked),
+            PeerStep.GiveWay asked => GiveWayAsync(asked.Disk),
+            _ => throw new InvalidOperationException("a closed set of steps"),
+        });
+        return new PeerReply();
+    }
+
+    /// <summary>The guest has exited: its disks are detached now, or when the destination of its migration has them.</summary>
+    public Task ReleaseAsync(IReadOnlyList<Attachment> attachments) => outgoing.ReleaseAsync(attachments);
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        for (var isPruned = false; !stop.IsCancellationRequested;
+            await Pause.ForAsync(disks.List.All.IsEmpty ? Idle : Busy, host.Clock, stop))
+        {
+            if (!disks.IsReady)
+            {
+                continue;
+            }
+            if (!isPruned)
+            {
+                isPruned = true;
+                Start("links", "outdated links cannot be removed", () => Task.Run(disks.PruneLinks, stop));
+            }
+            foreach (var one in disks.List.All)
+            {
+                if (one.IsLeaving)
+                {
+                    Start($"out {one.Guest}", $"the migration of {one.User} cannot finish", () => outgoing.FollowAsync(one.Guest));
+                }
+                else if (one is { HasEnded: true, IsCovered: false } && !disks.IsInTask(one))
+                {
+                    Start($"end {one.Start}", $"volume {one.Volume} is not detached yet", () => disks.DetachAsync(one));
+                }
+                else if (one is { State: AttachmentState.Incoming, HasEnded: false })
+                {
+                    Start($"in {one.Guest}", $"{one.User} is waiting for its disks", () => incoming.FollowAsync(one.Guest));
+                }
+            }
+            ForgetFinished();
+        }
+    }
+
+    static string? Objection(AttachRequest request) =>
+        request.As != "image" ? $"a disk can only be attached as 'image', not as '{request.As}'."
+        : request.Qmp is { } qmp && !Path.IsPathRooted(qmp) ? $"'{qmp}' is not the absolute path of a QMP socket."
+        : request is { Incoming: true, Qmp: null, ReadOnly: false } ? "an incoming disk needs the QMP socket of the destination QEMU."
+        : null;
+
+    /// <summary>Runs a job unless it is running already. A job that fails is started again while its cause lasts.</summary>
+    void Start(string key, string what, Func<Task> job)
+    {
+        var before = work.GetValueOrDefault(key);
+        if (before.Running is not { IsCompleted: false })
+        {
+            var turn = new TaskCompletionSource();
+            work[key] = (turn.Task, before.Trouble);
+            _ = RunAsync(turn);
+        }
+
+        async Task RunAsync(TaskCompletionSource turn)
+        {
+            try
+            {
+                await Task.Run(job);
+                work[key] = (turn.Task, null);
+            }
+            catch (Exception failed)
+            {
+                var trouble = $"{what}: {failed.Message.TrimEnd('.')}";
+                work[key] = (turn.Task, trouble);
+                if (trouble != before.Trouble && !host.Ending.IsCancellationRequested)
+                {
+                    host.Log.Warn(trouble);
+                }
+                await Pause.ForAsync(Retry, host.Clock, host.Ending);
+            }
+            turn.SetResult();
+        }
+    }
+
+    void ForgetFinished()
+    {
+        foreach (var finished in work.Where(one => one.Value.Running.IsCompleted))
+        {
+            work.TryRemove(finished);
+        }
+    }
+
+    async Task GiveWayAsync(Guid disk)
+    {
+        var here = disks.List.All.FindAll(one => one.Disk == disk);
+        if (here is [] || here.Exists(one => one is { WasActive: true, IsLibvirt: false, Guest: "" }))
+        {
+            throw Refusal.Conflict("it was activated by hand. Run 'spm volume deactivate' there.");
+        }
+        foreach (var one in here)
+        {
+            var isBusy = one.IsLibvirt && !one.HasEnded || one.IsCovered || one.Peer is not null
+                || await host.Volumes.IsOpenAsync(one.Volume);
+            if (!isBusy)
+            {
+                await disks.DetachAsync(one);
+                continue;
+            }
+            // The source of a migration gives up its guest for this reason only.
+            var isSettled = one.Peer is null && await disks.PhaseAsync(one) is MigrationPhase.Arrived or MigrationPhase.None;
+            throw new Refusal(RefusalCode.Conflict, $"{one.User} is using it there. Stop or migrate that guest first.")
+            {
+                Reason = isSettled ? AttachRequest.InUse : null,
+            };
+        }
+    }
+
+    Attachment? Own(Guid disk) => disks.List.All.Find(one => one.Key == (disk, ""));
+
+    async Task<(Guid Id, VolumeInfo Top)> FindAsync(string disk)
+    {
+        var all = await host.Volumes.ReadAsync();
+        var top = DiskLookup.Find(disk, all);
+        return (DiskLookup.IdOf(top, all), top.Slot is null ? GuestDisk.Usable(top, readOnly: true, all) : top);
+    }
+
+    AttachmentReply Describe(Guid id, VolumeInfo top)
+    {
+        var layer = host.Volumes.Present(top);
+        if (layer.IsFile || layer.IsDevice)
+        {
+            var name = Own(id)?.Link ?? DiskLinks.NameOf(id, top);
+            host.Links.Offer(name, top);
+            layer = layer with { Path = host.Links.PathOf(name) };
+        }
+        var state = host.Find(top.Uuid) is null ? null : disks.List.All.Find(one => one.Disk == id && !one.HasEnded)?.State;
+        var blockdev = (JsonObject)QemuDisk.Node(layer, "", null)["file"]!.DeepClone();
+        return new AttachmentReply(
+            $"{id}", top.Name,
+            state switch
+            {
+                AttachmentState.Writer => "writer",
+                AttachmentState.Reader or AttachmentState.Yielded => "reader",
+                AttachmentState.Incoming => "incoming",
+                _ => "none",
+            },
+            LibvirtDisk.FormatOf(layer), top.Slot!.CapacityBytes, layer.Path,
+            layer.IsFile || layer.IsDevice ? layer.Path
+                : $"nbd+unix:///{top.Name}?socket={layer.Path}", blockdev, LibvirtDisk.TypeOf(layer));
+    }
+}

@@ -1,0 +1,27 @@
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <summary>What the other hosts have to do with a disk.</summary>
+sealed class Peers(LiveHost host)
+{
+    /// <returns>Null when no other host has the volume active for writing.</returns>
+    public async Task<int?> WriterAsync(Guid volume) =>
+        (await host.Volumes.OtherUsersAsync(volume)).Where(user => user.Writes).Select(user => (int?)user.Host).FirstOrDefault();
+
+    /// <summary>Is the volume active on that host, if only for reading?</summary>
+    public async Task<bool> HasAsync(int id, Guid volume) => (await host.Volumes.OtherUsersAsync(volume)).Any(user => user.Host == id);
+
+    public async Task<bool> IsDownAsync(int id) =>
+        (await host.Node().HostsAsync()).FirstOrDefault(one => one.HostId == id)?.State is null or "dead" or "free";
+
+    public async Task<(string? Name, string Called)> NameAsync(int id)
+    {
+        var name = (await host.Membership.ReadRecordAsync(id))?.Name;
+        return (name, KnownHost.Call(id, name));
+    }
+
+    public async Task AskAsync(int id, PeerStep step) =>
+        await host.Members.At((await host.Membership.ReadRecordAsync(id))?.Url ?? "").AskPeerAsync(step);
+}

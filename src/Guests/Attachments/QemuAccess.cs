@@ -1,0 +1,29 @@
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <summary>Lets libvirt's QEMU open what libvirt does not assign to it: NBD sockets, and the scratch file of a backup.</summary>
+/// <param name="guestGroup">The node's setting; without it, the group that distributions run QEMU as.</param>
+sealed class QemuAccess(string? guestGroup)
+{
+    public void Admit(DiskLayer layer)
+    {
+        if (layer.IsDevice || (guestGroup ?? Array.Find(["libvirt-qemu", "qemu"], name => Groups.Find(name) is not null)) is not { } known)
+        {
+            return;
+        }
+        try
+        {
+            var group = new SocketGroup(known, "--guest-group");
+            group.AdmitTo(layer.Path);
+            if (!layer.IsFile)
+            {
+                group.AdmitThrough(Path.GetDirectoryName(layer.Path)!);
+            }
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // The node is not root, or an NFS server maps it to another user. QEMU reports it if it lacks access.
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using System.Text.RegularExpressions;
+using OvirtSpm.Guests.Attachments;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>A disk of a domain that is in this pool, with what each of its layers names.</summary>
+/// <param name="Above">Images above the pool's volumes: external snapshots.</param>
+/// <param name="Names">From the uppermost volume down; null for a layer that is not in the pool.</param>
+sealed record PoolDisk(DomainDisk Xml, int Above, IReadOnlyList<(Guid Id, bool IsDisk)?> Names)
+{
+    public IEnumerable<DomainLayer> Layers => Xml.Layers.Skip(Above);
+
+    public IEnumerable<Guid> Ids => Names.Select(name => name?.Id).OfType<Guid>();
+}
+
+/// <summary>Finds the pool's disks in a domain's XML, and compares them with the pool.</summary>
+/// <param name="sockets">The directory of this node's NBD sockets.</param>
+sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
+{
+    public const string LibvirtPool = "spm";
+
+    public IReadOnlyList<PoolDisk> Of(DomainXml domain) =>
+    [
+        .. from disk in domain.Disks
+           let names = disk.Layers.Select(NameOf).ToList()
+           let above = names.FindIndex(name => name is not null)
+           // An overlay on a volume that was activated by hand is the administrator's own arrangement.
+           where above == 0 || above > 0 && links.Contains(disk.Layers[above].Path)
+           select new PoolDisk(disk, above, names[above..]),
+    ];
+
+    /// <summary>It uses the path that lasts, not the element that <c>spm volume activate</c> prints.</summary>
+    public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");
+
+    /// <returns>The present top of the disk that the element means; null when that is gone.</returns>
+    public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all)
+    {
+        foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
+        {
+            var volume = DiskLookup.TryFind(id, all);
+            if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
+            {
+                return isDisk || disk.Xml.ReadOnly ? volume : DiskLookup.TryFind(slot.Image, all) ?? volume;
+            }
+        }
+        return null;
+    }
+
+    /// <returns>The pool's chain for the disk, the top first.</returns>
+    /// <exception cref="Refusal">The element does not describe it, so the guest would read or write the wrong volume.</exception>
+    public static IReadOnlyList<VolumeInfo> Verify(DomainXml domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all)
+    {
+        var top = TopOf(disk, all) ?? throw Refusal.NotFound(
+            $"{disk.Xml.Target} ({disk.Layers.First().Path}) is not a disk of this pool; it may have been deleted. "
+            + $"Remove it with 'virsh detach-disk {Word(domain.Name)} {disk.Xml.Target} --config'.");
+        var chain = GuestDisk.Chain(top, uuid => all.FirstOrDefault(volume => volume.Uuid == uuid));
+        foreach (var (depth, (name, layer)) in disk.Names.Zip(disk.Layers).Index())
+        {
+            var volume = chain.ElementAtOrDefault(depth);
+            if (volume is null || name is not var (id, isDisk) || id != volume.Uuid && !(isDisk && id == volume.Slot?.Image))
+            {
+                throw Outdated(domain, disk, top, "names volumes that are no longer the disk's chain, so a snapshot could be overwritten");
+            }
+            if ((volume.Slot?.Format == VolumeFormat.Raw ? "raw" : "qcow2") is var format && layer.Format != format)
+            {
+                throw Outdated(domain, disk, top, $"has the format '{layer.Format}', but the volume is {format}");
+            }
+        }
+        return disk.Xml.IsTerminated && chain.Count > disk.Names.Count
+            ? throw Outdated(domain, disk, top, "ends with an empty <backingStore/>, which hides the volumes below it")
+            : chain;
+    }
+
+    /// <summary>For the path that lasts, whose element users and their tools write themselves.</summary>
+    /// <param name="present">How this host presents the top.</param>
+    public static void VerifyOptions(DomainXml domain, PoolDisk disk, VolumeInfo top, DiskLayer present)
+    {
+        var (type, cache, policy) = (disk.Layers.First().Type, disk.Xml.Driver("cache") ?? "default", disk.Xml.Driver("error_policy"));
+        var problem =
+            type != LibvirtDisk.TypeOf(present) ? $"has type='{type}', but this host needs type='{LibvirtDisk.TypeOf(present)}'"
+            : cache is not ("none" or "directsync") && present.IsDevice ? $"has cache='{cache}', but a shared LUN needs cache='none'"
+            : disk.Xml.ReadOnly ? null
+            : cache == "unsafe" ? "has cache='unsafe', which ignores the guest's flushes"
+            : policy is "report" or "ignore" && !present.IsRaw
+                ? $"has error_policy='{policy}', so a late extend would fail the guest's writes"
+            : disk.Xml.Element.Element("shareable") is not null ? "is <shareable/>, but a disk of the pool has one writer"
+            : null;
+        if (problem is not null)
+        {
+            throw Outdated(domain, disk, top, problem);
+        }
+    }
+
+    public static Refusal Outdated(DomainXml domain, PoolDisk disk, VolumeInfo top, string problem) => Refusal.Conflict(
+        $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {Word(domain.Name)} "
+        + $"{Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
+
+    static string Word(string text) => QemuDisk.Word(text);
+
+    (Guid Id, bool IsDisk)? NameOf(DomainLayer layer)
+    {
+        var (path, file) = (layer.Path, Path.GetFileName(layer.Path));
+        if (links.Contains(path) || layer.Type == "volume" && path == $"{LibvirtPool}/{file}")
+        {
+            return links.IsForeign(path) ? null : DiskLinks.Parse(file);
+        }
+        // Device-mapper doubles the hyphens within a name.
+        var plain = path.StartsWith("/dev/mapper/", StringComparison.Ordinal) ? path.Replace("--", "-", StringComparison.Ordinal) : path;
+        return (Path.GetDirectoryName(path) == sockets || plain.Contains($"{pool}", StringComparison.Ordinal))
+            && VolumeAtEnd().Match(plain) is { Success: true } found ? (Guid.Parse(found.Groups[1].Value), false) : null;
+    }
+
+    [GeneratedRegex(@"[/-]([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?:\.sock|-spm)?\z")]
+    private static partial Regex VolumeAtEnd();
+}

@@ -1,0 +1,123 @@
+using System.Xml.Linq;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>Writes the disk elements of libvirt's domains.</summary>
+sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
+{
+    /// <param name="attach">Attaches the element's disk for the running guest, and calls back to plug it in.</param>
+    public async Task<PlugDiskReply> PlugAsync(PlugDiskRequest request, Func<DomainXml, PoolDisk, Func<Task>, Task> attach)
+    {
+        var all = await host.Volumes.ReadAsync();
+        var top = GuestDisk.Usable(DiskLookup.Find(request.Disk ?? "", all), request.ReadOnly || request.Cdrom, all);
+        var live = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
+        var stored = await StoredAsync(live.Uuid);
+        var isRunning = live.Root.Attribute("id") is not null;
+        DomainDisk? Same(DomainXml? domain) =>
+            domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid)?.Xml;
+        DomainDisk? Drive(DomainXml? domain) =>
+            request.Cdrom ? Same(domain) ?? domain?.Disks.FirstOrDefault(disk => disk.IsCdrom) : Same(domain);
+
+        if (Same(stored) is { } same && poolDisks.Of(stored!).Any(disk => disk.Xml == same && disk.Above > 0))
+        {
+            throw Refusal.Conflict($"{same.Target} has an external snapshot, whose data would be lost. "
+                + "Merge it first with 'virsh blockcommit --active --pivot --delete'.");
+        }
+        var fresh = Element(top, all, request.ReadOnly || request.Cdrom, null);
+        var known = (Drive(stored) ?? Drive(live))?.Element.Element("target");
+        fresh.Element("target")!.ReplaceWith(known ?? FreeTarget(request.Cdrom, live, stored));
+        fresh.SetAttributeValue("device", request.Cdrom ? "cdrom" : "disk");
+        // A CD-ROM drive cannot be hot-plugged on IDE or SATA.
+        var isLive = isRunning && (!request.Cdrom || Drive(live) is not null);
+        if (isLive && Same(live) is null)
+        {
+            var element = Drive(live) is { } drive ? Renewed(drive, fresh) : fresh;
+            await attach(live, poolDisks.Of(live with { Disks = [new DomainDisk(element)] })[0], () =>
+                Virsh.RunAsync(Drive(live) is null ? "attach-device" : "update-device", $"{live.Uuid}", element, "--live", "--file"));
+        }
+        if (stored is not null)
+        {
+            await (Drive(stored) is { } old ? StoreAsync(stored, Renewed(old, fresh))
+                : Virsh.RunAsync("attach-device", $"{live.Uuid}", fresh, "--config", "--file"));
+        }
+        return new PlugDiskReply(live.Name, new DomainDisk(fresh).Target, isLive);
+    }
+
+    /// <summary>
+    /// libvirt writes volumes into the stored definition at a snapshot and at a commit. This puts the disks' own paths back.
+    /// </summary>
+    public async Task RestoreAsync(Guid domain)
+    {
+        if (await StoredAsync(domain) is not { } stored)
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        foreach (var disk in poolDisks.Of(stored).Where(disk => poolDisks.IsLinked(disk) && disk is { Above: 0, Xml.ReadOnly: false }))
+        {
+            if ((disk.Names is not [(_, true)] || disk.Xml.IsTerminated) && DomainDisks.TopOf(disk, all) is { } top)
+            {
+                var name = disk.Layers.Zip(disk.Names).Where(layer => layer.Second is (_, true)).Select(layer =>
+                    Path.GetFileName(layer.First.Path));
+                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: false, name.FirstOrDefault()), keepsOptions: true));
+            }
+        }
+    }
+
+    static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
+        Virsh.RunAsync("update-device", $"{stored.Uuid}", disk, "--config", "--file");
+
+    /// <returns>Null for a transient domain.</returns>
+    static async Task<DomainXml?> StoredAsync(Guid domain) =>
+        (await Virsh.ListPersistentAsync()).Contains($"{domain}", StringComparison.Ordinal)
+            ? DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{domain}", "--inactive")) : null;
+
+    /// <summary>The old element with the new one's source, so that the guest sees the same device.</summary>
+    static XElement Renewed(DomainDisk old, XElement fresh, bool keepsOptions = false)
+    {
+        var element = new XElement(old.Element);
+        element.SetAttributeValue("type", fresh.Attribute("type")!.Value);
+        element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "shareable" or "readonly").Remove();
+        element.Add(fresh.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "readonly"));
+        if (element.Element("driver") is not { } driver)
+        {
+            element.Add(driver = new XElement("driver"));
+        }
+        // libvirt refuses a change of medium that also changes the drive's options.
+        foreach (var option in fresh.Element("driver")!.Attributes().Where(option =>
+            option.Name == "type" || !keepsOptions && !IsLiveDrive(old)))
+        {
+            driver.SetAttributeValue(option.Name, option.Value);
+        }
+        return element;
+    }
+
+    static bool IsLiveDrive(DomainDisk disk) => disk.IsCdrom && disk.Element.Parent?.Parent?.Attribute("id") is not null;
+
+    static XElement FreeTarget(bool isCdrom, DomainXml live, DomainXml? stored)
+    {
+        var (prefix, bus) = !isCdrom ? ("vd", "virtio")
+            : live.Machine.Contains("q35", StringComparison.Ordinal) ? ("sd", "sata")
+            : live.Machine.StartsWith("pc", StringComparison.Ordinal) ? ("hd", "ide") : ("sd", "scsi");
+        var letters = Enumerable.Range('a', 26).Select(letter => $"{(char)letter}").ToList();
+        var name = letters.Prepend("").SelectMany(first => letters.Select(last => prefix + first + last))
+            .Except(live.Disks.Concat(stored?.Disks ?? []).Select(disk => disk.Target)).First();
+        return new XElement("target", new XAttribute("dev", name), new XAttribute("bus", bus));
+    }
+
+    XElement Element(VolumeInfo top, IReadOnlyList<VolumeInfo> all, bool readOnly, string? name)
+    {
+        var layer = host.Volumes.Present(top) with { ReadOnly = readOnly };
+        if (!layer.IsFile && !layer.IsDevice)
+        {
+            // Sockets have no directory in which libvirt could follow the headers.
+            return LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
+        }
+        host.Links.Offer(name ??= DiskLinks.NameOf(DiskLookup.IdOf(top, all), top), top);
+        var element = LibvirtDisk.Element([layer with { Path = host.Links.PathOf(name) }]);
+        element.Element("backingStore")!.Remove();
+        return element;
+    }
+}

@@ -1,0 +1,293 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>Attaches the disks of libvirt's domains when they start, and detaches them when they stop.</summary>
+/// <remarks>
+/// libvirt locks a domain while its hook runs, so a hook call never waits for libvirt. A start cannot succeed without its call;
+/// every other call may be lost, which the loop repairs by asking libvirt about the domains that have attachments.
+/// </remarks>
+sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks) : ILibvirtGuests
+{
+    /// <summary>Exists after <c>spm libvirt setup</c>.</summary>
+    public const string PoolDefinition = $"/etc/libvirt/storage/{DomainDisks.LibvirtPool}.xml";
+
+    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(1), AskAgain = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PublishEvery = TimeSpan.FromSeconds(30), MigrateNoteLasts = TimeSpan.FromMinutes(10);
+    static readonly TimeSpan EditPatience = TimeSpan.FromSeconds(10);
+
+    readonly LiveHost host = disks.Host;
+    readonly DomainEditor editor = new(disks.Host, poolDisks);
+    readonly ConcurrentDictionary<Guid, long> migrating = [];
+    readonly SemaphoreSlim plugging = new(1);
+
+    public async Task<LibvirtReply> HookAsync(LibvirtHookRequest request)
+    {
+        var domain = DomainXml.Parse(request.Xml ?? "");
+        var found = poolDisks.Of(domain);
+        switch (request.Operation)
+        {
+            case "migrate":
+                migrating[domain.Uuid] = host.Clock.GetTimestamp();
+                break;
+            case "prepare" when found.Count > 0:
+                await PrepareAsync(domain, found);
+                break;
+            case "release":
+                migrating.TryRemove(domain.Uuid, out _);
+                await ReleaseAsync(domain, found);
+                break;
+        }
+        return new LibvirtReply(host.Links.Folder);
+    }
+
+    public async Task<PlugDiskReply> PlugAsync(PlugDiskRequest request)
+    {
+        await plugging.WaitAsync();
+        try
+        {
+            return await editor.PlugAsync(request, async (domain, disk, plug) =>
+            {
+                disks.RefuseUnready(needsHostId: true);
+                var attachment = await AttachAsync(domain, disk, await disks.SettledAsync([.. disk.Ids]), incoming: false);
+                try
+                {
+                    await plug();
+                }
+                catch (Refusal)
+                {
+                    await managed.ReleaseAsync([attachment]);
+                    throw;
+                }
+                Watch(attachment.Guest, domain.Name).LookNow();
+            });
+        }
+        finally
+        {
+            plugging.Release();
+        }
+    }
+
+    public async Task<LibvirtReply> PublishAsync()
+    {
+        var all = await host.Volumes.ReadAsync();
+        var offered = DiskLookup.All(all).Where(disk =>
+            disk.Top.IsUsable && host.Volumes.Present(disk.Top) is { IsFile: true } or { IsDevice: true })
+            .ToDictionary(disk => DiskLinks.NameOf(disk.Id, disk.Top), disk => disk.Top);
+        host.Links.Create();
+        foreach (var (name, top) in offered)
+        {
+            host.Links.Offer(name, top);
+        }
+        var known = all.SelectMany(volume => new[] { volume.Uuid, volume.Slot?.Image ?? default }).ToHashSet();
+        host.Links.Prune((_, id, isLink) => isLink || known.Contains(id));
+        return new LibvirtReply(host.Links.Folder);
+    }
+
+    /// <summary>The last step of a live task.</summary>
+    public async Task RestoreDefinitionAsync(string guest)
+    {
+        try
+        {
+            await (LibvirtAddress.DomainOf(guest) is { } domain ? editor.RestoreAsync(domain) : Task.CompletedTask)
+                .WaitAsync(EditPatience, host.Clock);
+            disks.PruneLinks();
+        }
+        catch (Exception failed) when (failed is Refusal or TimeoutException)
+        {
+            host.Log.Warn($"the definition of {guest} still names volumes, and may need 'spm guest attach': {failed.Message}");
+        }
+    }
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        Dictionary<string, (Task Check, object? Seen)> checks = [];
+        var publishing = Task.CompletedTask;
+        for (; !stop.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, stop))
+        {
+            if (!disks.IsReady)
+            {
+                continue;
+            }
+            var watches = host.Guests.Watches().ToDictionary(one => one.Asked.Name!, one => (one.Asked.Qmp, one.Watch.State)).Values
+                .Where(one => LibvirtAddress.DomainOf(one.Qmp) is not null).DistinctBy(one => one.Qmp).ToDictionary();
+            var guests = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false }).Select(one =>
+                one.Guest).Union(watches.Keys).ToList();
+            checks = guests.ToDictionary(guest => guest, guest =>
+            {
+                var (last, state) = (checks.GetValueOrDefault(guest), watches.GetValueOrDefault(guest));
+                return last.Check is { IsCompleted: false } || state is { Connected: true } && ReferenceEquals(last.Seen, state.Files)
+                    ? last
+                    : state is { Connected: true } ? (TryAsync(() => FollowDisksAsync(guest, state), TimeSpan.Zero), state.Files)
+                    : (TryAsync(() => ReconcileAsync(guest), AskAgain), null);
+            });
+            if (publishing.IsCompleted && File.Exists(PoolDefinition))
+            {
+                publishing = TryAsync(PublishAsync, PublishEvery);
+            }
+        }
+
+        async Task TryAsync(Func<Task> step, TimeSpan rest)
+        {
+            try
+            {
+                await step();
+            }
+            catch (Exception later) when (later is Refusal or IOException or UnauthorizedAccessException)
+            {
+                host.Log.Warn($"libvirt's guests and their disks cannot be compared now: {later.Message}");
+            }
+            await Pause.ForAsync(rest, host.Clock, stop);
+        }
+    }
+
+    async Task PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    {
+        if (domain.HasOwnMonitor && !found.Any(poolDisks.IsLinked))
+        {
+            // It is activated, watched and migrated by hand, and only needs protection from an outdated chain.
+            var volumes = await host.Volumes.ReadAsync();
+            found.ToList().ForEach(disk => DomainDisks.Verify(domain, disk, volumes));
+            return;
+        }
+        var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
+        disks.RefuseUnready(needsHostId: true);
+        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)]);
+        if (found.GroupBy(disk => DomainDisks.Verify(domain, disk, all)[0].Uuid)
+            .FirstOrDefault(same => same.Count() > 1 && same.Any(disk => !disk.Xml.ReadOnly)) is { } twice)
+        {
+            throw Refusal.Conflict($"{string.Join(" and ", twice.Select(disk => disk.Xml.Target))} of domain '{domain.Name}' are the same "
+                + "disk. Remove one of them with 'virsh detach-disk'.");
+        }
+        foreach (var disk in found)
+        {
+            await AttachAsync(domain, disk, all, incoming);
+        }
+        migrating.TryRemove(domain.Uuid, out _);
+        Watch(LibvirtAddress.Of(domain.Uuid), domain.Name);
+    }
+
+    async Task<Attachment> AttachAsync(DomainXml domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all, bool incoming)
+    {
+        var chain = DomainDisks.Verify(domain, disk, all);
+        var (top, layers) = (chain[0], disk.Layers.ToList());
+        if (poolDisks.IsLinked(disk))
+        {
+            DomainDisks.VerifyOptions(domain, disk, top, host.Volumes.Present(top));
+        }
+        var readOnly = disk.Xml.ReadOnly || disk.Above > 0 && top.Slot!.Role == VolumeRole.Shared;
+        var depth = disk.Names.ToList().FindIndex(name => name is (_, true));
+        var attachment = await disks.AttachAsync(
+            new AttachOrder(DiskLookup.IdOf(top, all), LibvirtAddress.Of(domain.Uuid), readOnly, incoming)
+            {
+                GuestName = domain.Name,
+                // An element that names a volume's own map would bypass the map that holds requests.
+                Route = layers[0].Type == "network" ? DataRoute.Socket
+                    : poolDisks.IsLinked(disk) || layers[0].Path.EndsWith("-spm", StringComparison.Ordinal) ? DataRoute.Managed
+                    : DataRoute.Default,
+                Link = depth < 0 ? null : (Path.GetFileName(layers[depth].Path), depth),
+            },
+            chain);
+        var paths = layers.Select(layer => layer.Path).Concat(chain.Skip(layers.Count).Select(volume => host.Links.PathOf(volume.Name)));
+        if (paths.Zip(chain).FirstOrDefault(one => host.VolumeAt(one.First) != one.Second.Uuid) is ({ } path, var volume))
+        {
+            throw DomainDisks.Outdated(
+                domain, disk, top, $"needs {path}, but this host has that volume at {host.Volumes.Present(volume).Path}");
+        }
+        Admit(chain);
+        return attachment;
+    }
+
+    void Admit(IEnumerable<VolumeInfo> volumes) =>
+        volumes.Select(host.Volumes.Present).Where(layer => !layer.IsFile).ToList().ForEach(host.QemuAccess.Admit);
+
+    async Task ReleaseAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    {
+        disks.RefuseUnready(needsHostId: false);
+        var own = disks.List.All.FindAll(one => one.Guest == LibvirtAddress.Of(domain.Uuid));
+        var all = found.Any(disk => disk.Above > 0) ? await host.Volumes.ReadAsync() : [];
+        var covered = found.Where(disk => disk.Above > 0).Select(disk => DomainDisks.TopOf(disk, all)?.Slot?.Image).ToList();
+        disks.List.Update(own, one => one with { IsCovered = one.State == AttachmentState.Writer && covered.Contains(one.Disk) });
+        await EndAsync(LibvirtAddress.Of(domain.Uuid), own);
+    }
+
+    async Task EndAsync(string guest, IReadOnlyList<Attachment> attachments)
+    {
+        disks.List.Update(attachments, one => one with { HasEnded = true });
+        if (!disks.List.All.Exists(one => one.Guest == guest && !one.HasEnded))
+        {
+            await host.Guests.ForgetAtAsync(guest);
+        }
+        await managed.ReleaseAsync(attachments);
+    }
+
+    /// <summary>Of a guest without a connected watch: it is starting, libvirt is down, or its stop was missed.</summary>
+    async Task ReconcileAsync(string guest)
+    {
+        var own = disks.List.All.FindAll(one => one.Guest == guest && !one.HasEnded);
+        var isActive = await host.Guests.Libvirt!.IsActiveAsync(LibvirtAddress.DomainOf(guest)!.Value, host.Ending);
+        if (isActive == false)
+        {
+            await EndAsync(guest, own);
+        }
+        else if (own.Find(one => disks.List.Current(one) is { HasEnded: false }) is { GuestName: { } name })
+        {
+            Watch(guest, name);
+        }
+    }
+
+    /// <summary>After each look at a guest: notes external snapshots, and detaches the disks that were unplugged.</summary>
+    async Task FollowDisksAsync(string guest, GuestState state)
+    {
+        var files = state.Files;
+        disks.List.Update(
+            disks.List.All.FindAll(one => one.Guest == guest),
+            one => one is { HasEnded: false, State: AttachmentState.Writer }
+                ? one with { IsCovered = state.Covered.Any(covered => covered.Volume == one.Volume) } : one);
+        var open = files.Select(host.VolumeAt).OfType<Guid>().ToHashSet();
+        // A node that has restarted has new sockets.
+        foreach (var socket in files.Where(file => file.EndsWith(".sock", StringComparison.Ordinal)))
+        {
+            if (host.VolumeAt(socket) is { } volume)
+            {
+                host.QemuAccess.Admit(new DiskLayer(volume, socket, IsDevice: false, IsRaw: false, ReadOnly: false));
+            }
+        }
+        var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume)
+            && one is { HasEnded: false, Peer: null, State: AttachmentState.Writer or AttachmentState.Reader } && !disks.IsInTask(one));
+        if (missing.IsEmpty || plugging.CurrentCount == 0)
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        // The look may be older than a hot-plug or a restart of the guest.
+        if (host.Guests.At(guest).Watch?.Session is not { } session)
+        {
+            return;
+        }
+        open = [.. (await session.LookAsync(null, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
+        foreach (var one in missing.Where(one => !open.Contains(one.Volume) && !disks.IsInTask(one)))
+        {
+            if (DiskLookup.TryFind(one.Disk, all) is { } top && open.Contains(top.Uuid))
+            {
+                disks.List.Update([one], merged => merged with { Volume = top.Uuid });
+                continue;
+            }
+            await disks.DetachAsync(one);
+            host.Guests.At(guest).Watch?.LookAnew();
+        }
+    }
+
+    GuestWatch Watch(string guest, string name)
+    {
+        if (host.Guests.At(guest).Watch is null)
+        {
+            var isTaken = host.Guests.Watches().Any(other => other.Asked.Name == name);
+            host.Guests.Watch(new WatchGuestRequest(guest, isTaken ? $"{name}.{LibvirtAddress.DomainOf(guest)}" : name));
+        }
+        return host.Guests.At(guest).Watch ?? throw Refusal.Unavailable($"guest '{name}' has stopped meanwhile.");
+    }
+}

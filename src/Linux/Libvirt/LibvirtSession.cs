@@ -1,0 +1,165 @@
+using System.Text;
+using System.Text.Json;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.Monitor.Qmp;
+using static OvirtSpm.Linux.Libvirt.LibvirtCalls;
+
+namespace OvirtSpm.Linux.Libvirt;
+
+/// <summary>A watch's requests, expressed in libvirt's API. An image is named as libvirt names it: <c>vda[3]</c>.</summary>
+sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSession, IDisposable
+{
+    BlockLook? lastStats;
+    Task<MigrationPhase>? phase;
+
+    public GuestOrders Orders => new(ExecuteAsync);
+
+    /// <summary>Runs a blocking call on a thread of its own, which may outlive the caller's wait.</summary>
+    public static Task<T> BlockingAsync<T>(Func<T> call) =>
+        Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => domain.Events.ReadAllAsync(stop);
+
+    public async ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop) => await CallAsync(Look, stop);
+
+    public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) => CallAsync(() =>
+    {
+        var status = RunStatus();
+        return (status, Devices(Disks(), status));
+    }, stop);
+
+    /// <summary>Callers poll it and give up early, so they share the call that is in progress.</summary>
+    public Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>
+        (phase is { IsCompleted: false } pending ? pending : phase = CallAsync(Phase, CancellationToken.None)).WaitAsync(stop);
+
+    public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => DoAsync(() =>
+    {
+        // The call would wait for the migration; the watch polls instead.
+        if (Phase() != MigrationPhase.Arrived)
+        {
+            throw new QmpCommandException("domblkthreshold", "GenericError", "the guest is being migrated");
+        }
+        domain.SetThreshold(node, offsetBytes);
+    }, stop);
+
+    public Task ResumeAsync(CancellationToken stop) => DoAsync(domain.Resume, stop);
+
+    public Task KillAsync(CancellationToken stop) => DoAsync(domain.Destroy, stop);
+
+    /// <summary>Closing is a call to libvirtd, too.</summary>
+    public void Dispose() => _ = BlockingAsync(() =>
+    {
+        domain.End("the watch was stopped");
+        domain.Dispose();
+        return true;
+    });
+
+    static string NodeOf(DomainDisk disk, DomainLayer layer) => $"{disk.Target}[{layer.Index}]";
+
+    static string FileOf(DomainLayer layer) => layer.Type == "network" ? $"nbd+unix:///?socket={layer.Path}" : layer.Path;
+
+    List<DomainDisk> Disks() => [.. DomainXml.Parse(domain.Xml()).Disks.Where(disk => disk.Layers.Count > 0)];
+
+    MigrationPhase Phase() => RunStatus() == "migrating" ? MigrationPhase.Switching : domain.JobOperation() switch
+    {
+        null => MigrationPhase.Incoming,
+        // A guest that was paused before the switchover keeps that reason.
+        MigrationOut => RunStatus() == "running" ? MigrationPhase.Sending : MigrationPhase.Switching,
+        _ => MigrationPhase.Arrived,
+    };
+
+    string RunStatus() => domain.State() switch
+    {
+        (StateRunning, _) => "running",
+        (StatePaused, PausedOnError) => "io-error",
+        (StatePaused, PausedForMigration or PausedPostCopy or PausedPostCopyFailed) => "migrating",
+        (StateShutOff, _) => throw domain.End("the domain is not running"),
+        _ => "paused",
+    };
+
+    IReadOnlyList<DeviceStatus> Devices(List<DomainDisk> disks, string status)
+    {
+        var errors = status == "io-error" ? domain.DiskErrors(disks.Count) : [];
+        return [.. disks.Select(disk => new DeviceStatus(
+            disk.Target, NodeOf(disk, disk.Layers[0]), !errors.TryGetValue(disk.Target, out var isFull) ? "ok" : isFull ? "nospace"
+                : "failed",
+            FileOf(disk.Layers[0]), disk.ReadOnly))];
+    }
+
+    BlockLook Look()
+    {
+        var (status, disks) = (RunStatus(), Disks());
+        var mayHaveJobs = status != "migrating" && domain.JobOperation() is not null;
+        var jobs = disks.ToDictionary(disk => disk, disk => mayHaveJobs && disk.Layers.Count > 1 ? domain.BlockJob(disk.Target) : null);
+        // The statistics include the query that crashes QEMU 7.2 at the end of a stream job; see BlockLook.
+        var stats = jobs.ContainsValue(PullJob) ? [] : domain.ImageStats();
+        Dictionary<string, NodeDescription> nodes = [];
+        Dictionary<string, long> highest = [], sizes = [];
+        foreach (var disk in disks)
+        {
+            foreach (var (depth, layer) in disk.Layers.Index())
+            {
+                var (node, isKnown) = (NodeOf(disk, layer), stats.TryGetValue(layer.Index ?? "", out var image));
+                var driver = layer.Type switch { "network" => "nbd", "block" => "host_device", _ => "file" };
+                nodes[node] = new(node, driver, FileOf(layer), disk.ReadOnly || depth > 0 && jobs[disk] is null, isKnown ? image.Threshold
+                    : null);
+                highest[node] = image.Highest;
+                sizes[node] = isKnown ? image.Capacity : lastStats?.Devices.FirstOrDefault(one => one.NodeName == node)?.VirtualBytes ?? 0;
+            }
+        }
+        return lastStats = new BlockLook(
+            status, nodes, highest, new Dictionary<string, string>(),
+            [.. Devices(disks, status).Select(device => device with { VirtualBytes = sizes[device.NodeName] })])
+        {
+            Backing = disks.SelectMany(disk =>
+                disk.Layers.Skip(1).Select(layer => (Top: NodeOf(disk, disk.Layers[0]), File: FileOf(layer))))
+                .ToLookup(one => one.Top, one => one.File),
+        };
+    }
+
+    async Task<JsonElement> ExecuteAsync(string command, JsonElement? arguments)
+    {
+        var line = $$"""{"execute":"{{command}}","arguments":{{arguments?.GetRawText() ?? "{}"}}}""";
+        return QmpParser.Parse(Encoding.UTF8.GetBytes(await CallAsync(() => domain.MonitorCommand(line), default)), 0) switch
+        {
+            QmpMessage.Return done => done.Value,
+            QmpMessage.Error refused => throw new QmpCommandException(command, refused.ErrorClass, refused.Description),
+            _ => throw new QmpSessionException($"libvirt returned no reply to '{command}'"),
+        };
+    }
+
+    Task<bool> DoAsync(Action call, CancellationToken stop) => CallAsync(() =>
+    {
+        call();
+        return true;
+    }, stop);
+
+    async Task<T> CallAsync<T>(Func<T> call, CancellationToken stop)
+    {
+        var limit = QmpLimits.Default.CommandTimeout;
+        try
+        {
+            return await BlockingAsync(() =>
+            {
+                var isHeld = false;
+                domain.DangerousAddRef(ref isHeld);
+                try
+                {
+                    return call();
+                }
+                finally
+                {
+                    domain.DangerousRelease();
+                }
+            }).WaitAsync(limit, clock, stop);
+        }
+        catch (Exception failed) when (failed is TimeoutException or ObjectDisposedException or Refusal)
+        {
+            throw new QmpSessionException(
+                failed is TimeoutException ? $"libvirt did not respond within {limit.TotalSeconds:0} s"
+                : failed is Refusal ? failed.Message : "the connection to libvirt is closed");
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using System.CommandLine;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm volume attach</c>, <c>spm volume detach</c> and <c>spm guest attach</c>.</summary>
+static class AttachmentVerbs
+{
+    static readonly Argument<string> disk =
+        new("disk") { Description = "alias, UUID or unique UUID prefix of the volume, or its image's UUID" };
+    static readonly Option<string> url = CommonOptions.Url();
+    static readonly Option<string> on = CommonOptions.On();
+    static readonly Option<bool> json = CommonOptions.Json();
+    static readonly Option<bool> readOnly = new("--read-only") { Description = "give the guest read-only access to the disk" };
+
+    public static Command Attach()
+    {
+        var incoming = new Option<bool>("--incoming")
+        {
+            Description = "the disk's guest is about to migrate here; the disk follows it without another command",
+        };
+        var qmp = new Option<string>("--qmp") { Description = "full path of a QMP socket at which the node watches the guest" };
+        var command = new Command("attach", "Make a disk usable on the node's host for a VM manager, and print its URI. "
+            + "An idle attachment on another host gives way.") { disk, readOnly, incoming, qmp, on, url, json };
+        command.SetAction(async parsed =>
+        {
+            await using var node = await NodeAt(parsed);
+            var attached = await node.AttachAsync(parsed.GetValue(disk)!, new AttachRequest(
+                ReadOnly: parsed.GetValue(readOnly), Incoming: parsed.GetValue(incoming), Qmp: parsed.GetValue(qmp)));
+            Output.Say(parsed.GetValue(json), attached, attached.Uri);
+        });
+        return command;
+    }
+
+    public static Command Detach()
+    {
+        var command = new Command("detach", "Detach a disk from the node's host. It succeeds if the disk is not attached there.")
+        { disk, on, url, json };
+        command.SetAction(async parsed =>
+        {
+            await using var node = await NodeAt(parsed);
+            var detached = await node.DetachAsync(parsed.GetValue(disk)!);
+            Output.Say(parsed.GetValue(json), detached, $"volume {detached.Volume} is detached");
+        });
+        return command;
+    }
+
+    public static Command Plug()
+    {
+        var domain = new Argument<string>("guest") { Description = "name or UUID of the libvirt domain" };
+        var cdrom = new Option<bool>("--cdrom") { Description = "insert the disk into the domain's CD-ROM drive, adding one if necessary" };
+        var command = new Command("attach", "Add a disk to a libvirt domain, running or not, or correct its disk element.")
+        { domain, disk, cdrom, readOnly, on, url, json };
+        command.SetAction(async parsed =>
+        {
+            await using var node = await NodeAt(parsed);
+            var plugged = await node.PlugAsync(
+                new PlugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!, parsed.GetValue(cdrom), parsed.GetValue(readOnly)));
+            Output.Say(parsed.GetValue(json), plugged, PlainText.Line(
+                $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
+                + (plugged.Live ? "" : " from its next start")));
+        });
+        return command;
+    }
+
+    /// <summary>For <c>spm volume info --print</c>.</summary>
+    public static async Task PrintPathAsync(IStoragePool pool, string volume, string form, bool asJson)
+    {
+        var found = await (pool as NodeClient
+            ?? throw Refusal.Invalid($"--print {form} needs the node of the guest's host: omit --domain."))
+            .AttachmentAsync(volume);
+        if (found.LibvirtType == "network")
+        {
+            throw Refusal.Unsupported("this node serves disks over NBD, so they have no path ('spm status' shows why). Create the domain "
+                + $"with 'virt-install --disk none', and add the disk with 'spm guest attach GUEST {volume}'.");
+        }
+        Output.Say(asJson, found, form == "libvirt-path" ? found.Path
+            : $"{found.Path},type={found.LibvirtType},driver.type={found.Format},cache=none,discard=unmap,error_policy=stop");
+    }
+
+    static Task<NodeClient> NodeAt(ParseResult parsed) => CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+}

@@ -1,0 +1,116 @@
+using System.Xml.Linq;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Linux.Libvirt;
+using static OvirtSpm.Contracts.Finding;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>The files that connect a host's libvirt to its node: installs them, and checks them for <c>spm doctor</c>.</summary>
+static class LibvirtSetup
+{
+    const string Hook = "/etc/libvirt/hooks/qemu.d/spm";
+    const string Abstraction = "/etc/apparmor.d/abstractions/libvirt-qemu";
+    const string Rules = Abstraction + ".d/ovirt-spm", LocalRules = "/etc/apparmor.d/local/abstractions/libvirt-qemu";
+    const string Include = "include if exists <abstractions/libvirt-qemu.d/ovirt-spm>";
+    const string Fix = "Run 'spm libvirt setup'";
+    const int SIGHUP = 1;
+
+    static readonly string[] Daemons = ["libvirtd", "virtqemud"];
+
+    /// <param name="directory">Of the disks' paths.</param>
+    public static async Task RunAsync(string directory, TextWriter output)
+    {
+        if (!HasHook)
+        {
+            await InstallAsync("libvirt-hook", Hook, output);
+            File.SetUnixFileMode(Hook, File.GetUnixFileMode(Hook) | UnixFileMode.UserExecute);
+        }
+        if (File.Exists(Abstraction) && !File.Exists(Rules))
+        {
+            await InstallAsync("apparmor-libvirt-qemu", Rules, output);
+        }
+        if (File.Exists(Abstraction) && !IncludesRules)
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(LocalRules)!);
+            await File.AppendAllTextAsync(LocalRules, $"\n{Include}\n");
+            await output.WriteLineAsync($"included the AppArmor rules in {LocalRules}");
+        }
+        await DefinePoolAsync(directory);
+        // libvirt looks for hooks when it starts or reloads.
+        foreach (var daemon in Daemons.Where(daemon => File.Exists($"/run/{daemon}.pid")))
+        {
+            if (int.TryParse(await File.ReadAllTextAsync($"/run/{daemon}.pid"), out var pid)
+                && File.Exists($"/proc/{pid}/comm") && (await File.ReadAllTextAsync($"/proc/{pid}/comm")).Trim() == daemon)
+            {
+                _ = Native.kill(pid, SIGHUP);
+            }
+        }
+        await output.WriteLineAsync($"libvirt's storage pool '{DomainDisks.LibvirtPool}' lists the disks in {directory}");
+    }
+
+    /// <returns>Nothing on a host without libvirt.</returns>
+    public static async Task<IReadOnlyList<Finding>> CheckAsync(bool mapsDisks)
+    {
+        if (!File.Exists("/run/libvirt/libvirt-sock") && !File.Exists("/run/libvirt/virtqemud-sock"))
+        {
+            return [];
+        }
+        List<Finding> found =
+        [
+            HasHook ? Fine("libvirt", $"the hook is {Hook}") : Wrong("libvirt", $"{Hook} is missing or not executable. {Fix}"),
+            File.Exists(LibvirtGuests.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
+                : Fine("libvirt", "there is no storage pool for virt-manager; 'spm libvirt setup' defines one"),
+        ];
+        if (!LibvirtDomain.IsInstalled || ProcessRunner.Find("virsh") is null)
+        {
+            found.Add(Wrong("libvirt",
+                "libvirt.so.0 or virsh is missing, so guests cannot be watched (Debian: libvirt0, libvirt-clients)"));
+        }
+        if (File.Exists(Abstraction))
+        {
+            found.Add(File.Exists(Rules) && IncludesRules ? Fine("AppArmor", $"guests have the rules in {Rules}")
+                : Wrong("AppArmor", $"guests may not open the node's sockets, which NBD disks and backups need. {Fix}"));
+        }
+        if (mapsDisks && !Directory.Exists("/sys/module/dm_delay") && ProcessRunner.Find("modprobe", "/usr/sbin", "/sbin") is not null
+            && (await HostTool.AskAsync("kmod", "modprobe", "--dry-run", "dm-delay")).ExitCode != 0)
+        {
+            found.Add(Wrong("libvirt", "the kernel has no module dm-delay, so guests cannot migrate to this host"));
+        }
+        return found;
+    }
+
+    static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
+
+    /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
+    static bool IncludesRules => File.ReadAllText(Abstraction).Contains("<abstractions/libvirt-qemu.d>", StringComparison.Ordinal)
+        || File.Exists(LocalRules) && File.ReadAllText(LocalRules).Contains(Include, StringComparison.Ordinal);
+
+    static async Task InstallAsync(string resource, string path, TextWriter output)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        await using var content = typeof(LibvirtSetup).Assembly.GetManifestResourceStream(resource)!;
+        await using var file = File.Create(path);
+        await content.CopyToAsync(file);
+        await output.WriteLineAsync($"installed {path}");
+    }
+
+    static async Task DefinePoolAsync(string directory)
+    {
+        const string Pool = DomainDisks.LibvirtPool;
+        static Task<string> VirshAsync(params string[] words) =>
+            HostTool.RunAsync("libvirt-clients", "virsh", ["--connect", "qemu:///system", .. words]);
+        async Task<bool> ListedAsync(params string[] filter) => (await VirshAsync(["pool-list", "--name", .. filter]))
+            .Split('\n', StringSplitOptions.TrimEntries).Contains(Pool);
+        if (!await ListedAsync("--all"))
+        {
+            await VirshAsync("pool-define-as", Pool, "dir", "--target", directory);
+        }
+        else if ((string?)XElement.Parse(await VirshAsync("pool-dumpxml", Pool)).Element("target")?.Element("path") is var path
+            && path != directory)
+        {
+            throw Refusal.Conflict($"libvirt already has a storage pool '{Pool}', at {path}. Rename or remove it, and repeat the command.");
+        }
+        await VirshAsync("pool-autostart", Pool);
+        await VirshAsync(await ListedAsync() ? "pool-refresh" : "pool-start", Pool);
+    }
+}

@@ -1,0 +1,94 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Libvirt;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm libvirt …</c></summary>
+static class LibvirtVerbs
+{
+    /// <summary>For a node that is joining its pool, or has not been started yet after a boot.</summary>
+    static readonly TimeSpan JoinPatience = TimeSpan.FromMinutes(5);
+
+    /// <summary>For a node that is not running: systemd restarts it within this time.</summary>
+    static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(15);
+
+    static readonly Option<string> url = CommonOptions.Url();
+
+    public static Command Create() => new("libvirt", "Integration with libvirt") { Setup(), Hook() };
+
+    static Command Setup()
+    {
+        var command = new Command("setup", "Set up this host's libvirt: the storage pool 'spm' for virt-manager, and the hook and "
+            + "AppArmor rules if the package has not installed them.") { url };
+        command.SetAction(async parsed =>
+        {
+            await using var node = CommonOptions.NodeAt(parsed, url);
+            await LibvirtSetup.RunAsync((await node.PublishPathsAsync()).Directory, Console.Out);
+        });
+        return command;
+    }
+
+    static Command Hook()
+    {
+        var words = new Argument<string[]>("argument")
+        {
+            Description = "libvirt's arguments: the domain's name, the operation, and two more",
+            Arity = new ArgumentArity(2, 4),
+        };
+        var command = new Command("hook", "Attach or detach the disks of a domain whose XML is on stdin. libvirt runs this command.")
+        { words, url };
+        command.SetAction(async (parsed, stop) =>
+        {
+            var operation = parsed.GetValue(words)![1];
+            var xml = await Console.In.ReadToEndAsync(stop);
+            if (operation is "migrate" or "prepare" or "release")
+            {
+                await CallAsync(parsed, operation, DomainXml.Parse(xml), stop);
+            }
+        });
+        return command;
+    }
+
+    static async Task CallAsync(ParseResult parsed, string operation, DomainXml domain, CancellationToken stop)
+    {
+        // Only what the node reads: the rest may be large, and may contain passwords.
+        var request = new LibvirtHookRequest(operation, new XElement(
+            "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
+            domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
+                new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
+            new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting));
+        var isNeeded = operation != "release" && domain.Disks.SelectMany(disk => disk.Layers).Any(NeedsNode);
+        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(250, stop))
+        {
+            try
+            {
+                await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(operation == "release" ? 30 : 120));
+                await node.HookAsync(request);
+                return;
+            }
+            catch (Refusal refused) when (!isNeeded
+                && (operation == "release" || refused.Code is RefusalCode.Unavailable or RefusalCode.Unsupported))
+            {
+                // The node finds a stopped guest by itself, and a guest whose disks were activated by hand starts without it.
+                return;
+            }
+            catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
+            {
+                var (waited, isDown) = (Stopwatch.GetElapsedTime(began), later.Silence is not null);
+                if (isDown ? waited > RestartPatience && TimeSpan.FromMilliseconds(Environment.TickCount64) > JoinPatience
+                    : waited > JoinPatience)
+                {
+                    throw !isDown ? later : Refusal.Unavailable($"the disks of domain '{domain.Name}' need this host's node, which does "
+                        + $"not respond ({later.Silence}). Start it with 'systemctl start spm-node'.");
+                }
+            }
+        }
+    }
+
+    /// <summary>Certainly a disk of this host's node. Any other disk may be somebody else's, and must not wait for the node.</summary>
+    static bool NeedsNode(DomainLayer layer) => layer.Path.StartsWith("/run/spm/", StringComparison.Ordinal)
+        || layer.Type == "volume" && layer.Path.StartsWith($"{DomainDisks.LibvirtPool}/", StringComparison.Ordinal);
+}
