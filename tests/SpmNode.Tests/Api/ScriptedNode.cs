@@ -44,6 +44,10 @@ sealed class ScriptedNode : INodeService
 
     public IGuestTasks GuestTasks { get; } = new ScriptedGuestTasks();
 
+    public IAttachments Attachments { get; } = new ScriptedAttachments();
+
+    public ILibvirtGuests Libvirt { get; } = new ScriptedAttachments();
+
     public NotedEvents Noted { get; } = new();
 
     IPoolHistory INodeService.History => Noted;

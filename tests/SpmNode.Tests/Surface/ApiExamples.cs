@@ -31,6 +31,9 @@ static class ApiExamples
         new CreateLeaseRequest("backup"),
         new AddTemplateRequest(Template, "nbd://192.0.2.9/debian12", "qcow2", "debian12"),
         new WatchGuestRequest("/run/qemu/vm1.qmp", "vm1", "auto_resume"),
+        new AttachRequest(Qmp: "/run/qemu/vm1.qmp"),
+        new LibvirtHookRequest("prepare", $"<domain><name>vm1</name><uuid>{domain}</uuid></domain>"),
+        new PlugDiskRequest("vm1", "data"),
         new GuestWork.Snapshot("before-update") { Disks = ["vm1"] },
         new LiveStep.End(LiveEnding.Settled) { Task = GuestTask },
         new PeerStep.Keep(GuestTask),
@@ -51,6 +54,7 @@ static class ApiExamples
     {
         "volume" when path.Contains("transfers", StringComparison.Ordinal) => (null, Volume),
         "volume" => (Value("`VOLUME`"), "vm1"),
+        "disk" => ("A volume, or the UUID of its image.", "vm1"),
         "template" => (Value("`VOLUME`"), "debian12"),
         "host" => (Value("`HOST`"), "hostb"),
         "task" when path.Contains("guest-tasks", StringComparison.Ordinal) => (null, GuestTask),

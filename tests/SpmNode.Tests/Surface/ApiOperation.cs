@@ -29,6 +29,11 @@ sealed record ApiOperation(string Method, string Path, string Name, (JsonNode Sc
 
     public override string ToString() => $"{Method} {Path}";
 
-    static (JsonNode, JsonNode)? BodyOf(JsonNode operation, JsonNode document) => operation["requestBody"]?["content"]?["application/json"]?["schema"] is { } schema
-        ? (schema, document["components"]!["schemas"]![$"{schema["$ref"]}".Split('/')[^1]]!["examples"]![0]!) : null;
+    static (JsonNode, JsonNode)? BodyOf(JsonNode operation, JsonNode document)
+    {
+        var declared = operation["requestBody"]?["content"]?["application/json"]?["schema"];
+        // An optional body is null or the type.
+        return (declared?["oneOf"]?.AsArray()[^1] ?? declared) is { } schema
+            ? (schema, document["components"]!["schemas"]![$"{schema["$ref"]}".Split('/')[^1]]!["examples"]![0]!) : null;
+    }
 }

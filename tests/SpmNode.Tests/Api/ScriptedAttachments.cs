@@ -1,0 +1,24 @@
+using System.Text.Json.Nodes;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.SpmNode.Tests.Api;
+
+/// <summary>Every disk is attached, and every libvirt request succeeds.</summary>
+sealed class ScriptedAttachments : IAttachments, ILibvirtGuests
+{
+    public Task<AttachmentReply> AttachAsync(string disk, AttachRequest request) => GetAsync(disk);
+
+    public Task<AttachmentReply> GetAsync(string disk) => Task.FromResult(
+        new AttachmentReply(disk, "v", "writer", "qcow2", 1, "/p", "/p", new JsonObject { ["driver"] = "file" }, "file"));
+
+    public Task<AttachmentReply> DetachAsync(string disk) => GetAsync(disk);
+
+    public Task<PeerReply> AnswerAsync(PeerStep step) => Task.FromResult(new PeerReply());
+
+    public Task<LibvirtReply> HookAsync(LibvirtHookRequest request) => PublishAsync();
+
+    public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => Task.FromResult(new PlugDiskReply(request.Domain, "vdb", true));
+
+    public Task<LibvirtReply> PublishAsync() => Task.FromResult(new LibvirtReply("/run/spm/disks"));
+}
