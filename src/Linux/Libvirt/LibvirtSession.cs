@@ -12,7 +12,7 @@ namespace OvirtSpm.Linux.Libvirt;
 sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSession, IDisposable
 {
     BlockLook? lastStats;
-    Task<MigrationPhase>? phase;
+    Task<MigrationPhase>? phaseCall;
 
     public GuestOrders Orders => new(ExecuteAsync);
 
@@ -32,7 +32,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     /// <summary>Callers poll it and give up early, so they share the call that is in progress.</summary>
     public Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>
-        (phase is { IsCompleted: false } pending ? pending : phase = CallAsync(Phase, CancellationToken.None)).WaitAsync(stop);
+        (phaseCall is { IsCompleted: false } pending ? pending : phaseCall = CallAsync(Phase, CancellationToken.None)).WaitAsync(stop);
 
     public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => DoAsync(() =>
     {
@@ -91,10 +91,12 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
     BlockLook Look()
     {
         var (status, disks) = (RunStatus(), Disks());
-        var mayHaveJobs = status != "migrating" && domain.JobOperation() is not null;
+        var phase = Phase();
+        var mayHaveJobs = phase == MigrationPhase.Arrived;
         var jobs = disks.ToDictionary(disk => disk, disk => mayHaveJobs && disk.Layers.Count > 1 ? domain.BlockJob(disk.Target) : null);
         // The statistics include the query that crashes QEMU 7.2 at the end of a stream job; see BlockLook.
-        var stats = jobs.ContainsValue(PullJob) ? [] : domain.ImageStats();
+        // That query also reads the image if it has bitmaps, and a held read would block QEMU at a switchover.
+        var stats = jobs.ContainsValue(PullJob) || phase is MigrationPhase.Switching or MigrationPhase.Incoming ? [] : domain.ImageStats();
         Dictionary<string, NodeDescription> nodes = [];
         Dictionary<string, long> highest = [], sizes = [];
         foreach (var disk in disks)

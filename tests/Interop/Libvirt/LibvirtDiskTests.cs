@@ -1,0 +1,76 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Guest;
+using OvirtSpm.Interop.Nodes;
+
+namespace OvirtSpm.Interop.Libvirt;
+
+/// <summary>Disks of libvirt's guests: extends, hot-plug, and the elements that the hook refuses.</summary>
+[Trait("suite", "libvirt")]
+public sealed class LibvirtDiskTests
+{
+    [Fact]
+    public async Task On_a_LUN_the_watch_extends_ahead_of_the_guest_and_a_plugged_disk_comes_and_goes()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        var a = pool.A;
+        await File.WriteAllBytesAsync($"{pool.Folder}/boot", BootSectorGuest.BootDisk(0, 200 << 11));
+        await pool.CreateGuestAsync();
+        await NodeCluster.WaitAsync("the guest has filled its disk", () => Task.FromResult(a.Serial.EndsWith('#')));
+        Assert.DoesNotContain('!', a.Serial);
+        var disk = Assert.Single(Assert.Single(await a.GetAsync<GuestReply[]>("guests")).Disks);
+        Assert.True(disk is { Extends: > 0, AllocatedBytes: > 200 << 20 }, $"{disk}");
+        Assert.DoesNotContain("custom-monitor", await a.DoAsync("cat /var/log/libvirt/qemu/vm.log"));
+
+        await a.DoAsync("spm volume create --size 64M --alias data; spm guest attach vm data; spm guest attach vm data");
+        await a.WatchesAsync(disks: 2);
+        await a.RefusedAsync("spm volume detach data", "in use by guest 'vm'");
+        // This guest has no driver that would release a PCI device.
+        await a.DoAsync("virsh destroy vm; virsh detach-disk vm vdc --config; spm volume delete data");
+    }
+
+    [Fact]
+    public async Task In_a_directory_wrong_domains_are_refused_with_the_fix_and_other_guests_are_left_alone()
+    {
+        await using var pool = await LibvirtPool.StartAsync("file");
+        var (a, b) = (pool.A, pool.B);
+        await pool.InstallAsync();
+        Task DefineAsync(LibvirtHost host, string disk) => host.DoAsync($"""
+            virsh undefine other 2>/dev/null || true
+            echo "<domain type='qemu'><name>other</name><memory unit='MiB'>16</memory><os><type machine='pc'>hvm</type></os>
+                <devices><controller type='scsi' model='virtio-scsi'/>{disk}</devices></domain>" | virsh define /dev/stdin
+            """);
+        static string Disk(string path, string driver) =>
+            $"<disk><driver {driver}/><source file='{path}'/><target dev='sda' bus='scsi'/></disk>";
+        await DefineAsync(a, Disk(await a.DoAsync("spm volume info db --print libvirt-path"), "type='qcow2'"));
+        await a.RefusedAsync("virsh start other", "in use by guest 'vm' on this host");
+
+        var path = await b.DoAsync(
+            "spm volume create --size 64M --alias 'my data' >/dev/null; spm volume info 'my data' --print libvirt-path");
+        Assert.Contains(Path.GetFileName(path), await b.DoAsync("virsh pool-refresh spm; virsh vol-list spm"));
+        foreach (var (driver, cause) in new[] { ("type='raw'", "the volume is qcow2"), ("type='qcow2' cache='unsafe'", "cache='unsafe'") })
+        {
+            await DefineAsync(b, Disk(path, driver));
+            await b.RefusedAsync("virsh start other", cause, "spm guest attach other 'my data'");
+        }
+        await b.DoAsync("spm guest attach other 'my data'; virsh start other; virsh detach-disk other sda --persistent");
+        await pool.ActiveOnlyOnAsync(a);
+        await b.DoAsync("virsh destroy other");
+
+        // An external snapshot keeps its disk attached until it is merged.
+        await DefineAsync(b, Disk(path, "type='qcow2'"));
+        await b.DoAsync("virsh start other; virsh snapshot-create-as other habit --disk-only --no-metadata; virsh destroy other");
+        Assert.Contains("external snapshot", await b.DoAsync("ls /var/lib/spm/disks/*.habit; spm status 2>&1"));
+        await b.DoAsync("virsh start other; virsh blockcommit other sda --active --pivot --delete; virsh destroy other");
+        await pool.ActiveOnlyOnAsync(a);
+
+        await b.DoAsync("chmod -x /etc/libvirt/hooks/qemu.d/spm");
+        await DefineAsync(b, Disk(path, "type='qcow2'"));
+        await b.RefusedAsync("virsh start other", "not-active-on-this-host");
+        Assert.Contains("qemu.d/spm is missing or not executable", (await b.TypeAsync("spm doctor")).Output);
+        await b.DoAsync("spm libvirt setup");
+        await b.KillAsync("node");
+        await DefineAsync(b, "");
+        await b.DoAsync("virsh start other");
+        await pool.WritesOnAsync(a);
+    }
+}
