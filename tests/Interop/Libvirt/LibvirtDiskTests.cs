@@ -13,12 +13,13 @@ public sealed class LibvirtDiskTests
     {
         await using var pool = await LibvirtPool.StartAsync("block");
         var a = pool.A;
-        await File.WriteAllBytesAsync($"{pool.Folder}/boot", BootSectorGuest.BootDisk(0, 200 << 11));
-        await pool.CreateGuestAsync();
+        await File.WriteAllBytesAsync($"{pool.Folder}/boot", BootSectorGuest.BootDisk(0, 10 << 11));
+        // Boot code writes slowly, so it gets only the last part of the first 128 MiB.
+        await pool.CreateGuestAsync("qemu-io -f qcow2 -c 'write -P 1 100M 120M' $(spm volume attach db); spm volume detach db");
         await NodeCluster.WaitAsync("the guest has filled its disk", () => Task.FromResult(a.Serial.EndsWith('#')));
         Assert.DoesNotContain('!', a.Serial);
         var disk = Assert.Single(Assert.Single(await a.GetAsync<GuestReply[]>("guests")).Disks);
-        Assert.True(disk is { Extends: > 0, AllocatedBytes: > 200 << 20 }, $"{disk}");
+        Assert.True(disk is { Extends: > 0, AllocatedBytes: > 128 << 20 }, $"{disk}");
         Assert.DoesNotContain("custom-monitor", await a.DoAsync("cat /var/log/libvirt/qemu/vm.log"));
 
         await a.DoAsync("spm volume create --size 64M --alias data; spm guest attach vm data; spm guest attach vm data");

@@ -51,9 +51,11 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
     }
 
     /// <summary>The same for the boot code that is in the file <c>boot</c>.</summary>
-    public Task CreateGuestAsync() =>
+    /// <param name="prepare">Commands for the new disk.</param>
+    public Task CreateGuestAsync(string prepare = "") =>
         A.DoAsync($"""
             spm volume create --size 224M --alias db
+            {prepare}
             install="virt-install --name vm --memory 32 --osinfo generic --virt-type qemu --machine pc --import --noautoconsole
                 --nonetworks --graphics none --controller usb,model=none --serial file,path=/run/guest/serial
                 --xml ./devices/serial/source/@append=on
