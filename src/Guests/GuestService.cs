@@ -260,8 +260,7 @@ sealed class GuestService(
 
     Watched Start(string name, string qmp, PausePolicy pauses)
     {
-        VolumeKey? Find(NodeDescription node) =>
-            (node.NbdSocketPath ?? node.DevicePath ?? node.FilePath) is { } path ? volumeOfSocket(path) : null;
+        VolumeKey? Find(NodeDescription node) => node.OpenPath is { } path ? volumeOfSocket(path) : null;
         var options = GuestWatchOptions.Default with { Pauses = pauses };
         var watch = MonitorOf(qmp) is { } monitor
             ? new GuestWatch(monitor, Find, requests, storage, Decide, clock, instruments, options with { PollInterval = LibvirtPoll })

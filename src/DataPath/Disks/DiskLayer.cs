@@ -6,4 +6,6 @@ sealed record DiskLayer(Guid Volume, string Path, bool IsDevice, bool IsRaw, boo
 {
     /// <summary>The path is that of a regular file.</summary>
     public bool IsFile { get; init; }
+
+    public bool IsSocket => !IsFile && !IsDevice;
 }

@@ -31,7 +31,8 @@ static class LibvirtDisk
         new(
             "disk", new XAttribute("type", TypeOf(disk[0])), new XAttribute("device", "disk"),
             new XElement(
-                "driver", new XAttribute("name", "qemu"), new XAttribute("type", FormatOf(disk[0])), disk[0].IsDevice || disk[0].IsFile ? new XAttribute("cache", "none") : null,
+                "driver", new XAttribute("name", "qemu"), new XAttribute("type", FormatOf(disk[0])),
+                disk[0].IsSocket ? null : new XAttribute("cache", "none"),
                 disk[0].ReadOnly ? null : new XAttribute("discard", "unmap"),
                 new XAttribute("error_policy", "stop"), new XAttribute("rerror_policy", "stop")),
             SourceOf(disk[0]), Below(disk, 1), new XElement("target", new XAttribute("dev", "vda"), new XAttribute("bus", "virtio")),

@@ -34,7 +34,7 @@ static partial class QemuDisk
     /// <param name="backing">The node below it; null for none, whatever its header says.</param>
     public static JsonObject Node(DiskLayer layer, string name, string? backing)
     {
-        var file = layer.IsFile || layer.IsDevice
+        var file = !layer.IsSocket
             ? new JsonObject { ["driver"] = layer.IsFile ? "file" : "host_device", ["filename"] = layer.Path, ["cache"] = new JsonObject { ["direct"] = true } }
             : new JsonObject
             {
@@ -72,7 +72,7 @@ static partial class QemuDisk
         {
             yield return new("file.node-name", ActiveVolume.NodeName("spm", layer.Volume));
         }
-        if (layer.IsDevice || layer.IsFile)
+        if (!layer.IsSocket)
         {
             yield return new("file.filename", layer.Path);
             yield return new("file.cache.direct", "on");

@@ -47,8 +47,8 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         {
             var busy = tasks.Running.SelectMany(task => task.Images).ToList();
             var all = await host.Volumes.ReadAsync();
-            var images = all.Where(volume => ids.Contains(volume.Uuid)).Select(volume =>
-                volume.Slot?.Image ?? default).Concat(ids).ToList();
+            var images = all.Where(volume => ids.Contains(volume.Uuid))
+                .Select(volume => volume.Slot?.Image ?? default).Concat(ids).ToList();
             var marked = all.FirstOrDefault(volume => volume.Mark is not null && images.Contains(volume.Slot!.Image));
             if (marked is null && !busy.Exists(images.Contains))
             {
@@ -82,7 +82,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             wanted = await ActivateAsync(wanted, order, top);
         }
         var layers = chain.Select(host.Volumes.Present).Select(host.Links.Expose).ToList();
-        if (order.Link is var (name, depth) && (layers[depth].IsFile || layers[depth].IsDevice))
+        if (order.Link is var (name, depth) && !layers[depth].IsSocket)
         {
             host.Links.Link(name, host.Links.Resolve(layers[depth].Path));
         }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
@@ -37,8 +38,7 @@ sealed partial class DiskLinks(string folder, string store)
     public string Resolve(string path) => Contains(path) ? new FileInfo(path).LinkTarget ?? path : path;
 
     /// <summary>Links an active volume under its UUID.</summary>
-    public DiskLayer Expose(DiskLayer layer) =>
-        layer.IsFile || layer.IsDevice ? layer with { Path = Link($"{layer.Volume}", layer.Path) } : layer;
+    public DiskLayer Expose(DiskLayer layer) => layer.IsSocket ? layer : layer with { Path = Link($"{layer.Volume}", layer.Path) };
 
     /// <returns>The link's path.</returns>
     public string Link(string name, string target) => Replace(name, draft => File.CreateSymbolicLink(draft, target));
@@ -88,7 +88,7 @@ sealed partial class DiskLinks(string folder, string store)
             }
             File.Delete(draft);
             create(draft);
-            return Native.rename(draft, path) == 0 ? path : throw new IOException($"{path} cannot be replaced.");
+            return Libc.rename(draft, path) == 0 ? path : throw new IOException($"{path} cannot be replaced.");
         }
     }
 

@@ -17,9 +17,9 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
 
     public IEnumerable<WarningReply> Warnings =>
     [
-        .. disks.List.All.Where(one => one.State == AttachmentState.Lost).Select(one => one.User).Distinct().Select(user =>
-            new WarningReply(
-            WarningReply.Bad, $"{user} has lost its disks here, because a migration left them on another host. Stop it on this host")),
+        .. disks.List.All.Where(one => one.State == AttachmentState.Lost).Select(one => one.User).Distinct()
+            .Select(user => new WarningReply(
+                WarningReply.Bad, $"{user} has lost its disks here, because a migration left them on another host. Stop it on this host")),
         .. disks.List.All.Where(one => one is { IsCovered: true, HasEnded: true }).Select(one => new WarningReply(
             WarningReply.Bad, $"the newest data of {one.User} is in an external snapshot above volume {one.Volume}, not in the pool. "
                 + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'")),
@@ -42,7 +42,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 GuestName = name, Link = (Own(id)?.Link ?? DiskLinks.NameOf(id, top), 0),
             },
-            GuestDisk.Chain(top, uuid => all.FirstOrDefault(volume => volume.Uuid == uuid)));
+            GuestDisk.Chain(top, all));
         if (request.Qmp is not null)
         {
             host.Guests.Watch(new WatchGuestRequest(request.Qmp, name));
@@ -214,7 +214,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     AttachmentReply Describe(Guid id, VolumeInfo top)
     {
         var layer = host.Volumes.Present(top);
-        if (layer.IsFile || layer.IsDevice)
+        if (!layer.IsSocket)
         {
             var name = Own(id)?.Link ?? DiskLinks.NameOf(id, top);
             host.Links.Offer(name, top);
@@ -232,7 +232,6 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 _ => "none",
             },
             LibvirtDisk.FormatOf(layer), top.Slot!.CapacityBytes, layer.Path,
-            layer.IsFile || layer.IsDevice ? layer.Path
-                : $"nbd+unix:///{top.Name}?socket={layer.Path}", blockdev, LibvirtDisk.TypeOf(layer));
+            layer.IsSocket ? $"nbd+unix:///{top.Name}?socket={layer.Path}" : layer.Path, blockdev, LibvirtDisk.TypeOf(layer));
     }
 }

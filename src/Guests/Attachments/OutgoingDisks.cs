@@ -29,7 +29,10 @@ sealed class OutgoingDisks(AttachmentService disks)
                 + "'spm guest migrate-prepare' and 'migrate-settle'.");
         if (own.State == AttachmentState.Yielded)
         {
-            _ = own.Peer == asked.Host ? 0 : throw Refusal.Conflict("an earlier migration has not finished. Try again in a moment.");
+            if (own.Peer != asked.Host)
+            {
+                throw Refusal.Conflict("an earlier migration has not finished. Try again in a moment.");
+            }
             return;
         }
         if (disks.IsInTask(own))

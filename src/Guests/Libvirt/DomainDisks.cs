@@ -52,8 +52,8 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     {
         var top = TopOf(disk, all) ?? throw Refusal.NotFound(
             $"{disk.Xml.Target} ({disk.Layers.First().Path}) is not a disk of this pool; it may have been deleted. "
-            + $"Remove it with 'virsh detach-disk {Word(domain.Name)} {disk.Xml.Target} --config'.");
-        var chain = GuestDisk.Chain(top, uuid => all.FirstOrDefault(volume => volume.Uuid == uuid));
+            + $"Remove it with 'virsh detach-disk {QemuDisk.Word(domain.Name)} {disk.Xml.Target} --config'.");
+        var chain = GuestDisk.Chain(top, all);
         foreach (var (depth, (name, layer)) in disk.Names.Zip(disk.Layers).Index())
         {
             var volume = chain.ElementAtOrDefault(depth);
@@ -92,10 +92,8 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     }
 
     public static Refusal Outdated(DomainXml domain, PoolDisk disk, VolumeInfo top, string problem) => Refusal.Conflict(
-        $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {Word(domain.Name)} "
-        + $"{Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
-
-    static string Word(string text) => QemuDisk.Word(text);
+        $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {QemuDisk.Word(domain.Name)} "
+        + $"{QemuDisk.Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
 
     (Guid Id, bool IsDisk)? NameOf(DomainLayer layer)
     {

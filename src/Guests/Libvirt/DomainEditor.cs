@@ -110,7 +110,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     XElement Element(VolumeInfo top, IReadOnlyList<VolumeInfo> all, bool readOnly, string? name)
     {
         var layer = host.Volumes.Present(top) with { ReadOnly = readOnly };
-        if (!layer.IsFile && !layer.IsDevice)
+        if (layer.IsSocket)
         {
             // Sockets have no directory in which libvirt could follow the headers.
             return LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);

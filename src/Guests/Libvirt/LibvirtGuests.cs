@@ -74,8 +74,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
     public async Task<LibvirtReply> PublishAsync()
     {
         var all = await host.Volumes.ReadAsync();
-        var offered = DiskLookup.All(all).Where(disk =>
-            disk.Top.IsUsable && host.Volumes.Present(disk.Top) is { IsFile: true } or { IsDevice: true })
+        var offered = DiskLookup.All(all).Where(disk => disk.Top.IsUsable && !host.Volumes.Present(disk.Top).IsSocket)
             .ToDictionary(disk => DiskLinks.NameOf(disk.Id, disk.Top), disk => disk.Top);
         host.Links.Create();
         foreach (var (name, top) in offered)
@@ -112,10 +111,10 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
             {
                 continue;
             }
-            var watches = host.Guests.Watches().ToDictionary(one => one.Asked.Name!, one => (one.Asked.Qmp, one.Watch.State)).Values
+            var watches = host.Guests.Watches().Select(one => (one.Asked.Qmp, one.Watch.State))
                 .Where(one => LibvirtAddress.DomainOf(one.Qmp) is not null).DistinctBy(one => one.Qmp).ToDictionary();
-            var guests = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false }).Select(one =>
-                one.Guest).Union(watches.Keys).ToList();
+            var guests = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false })
+                .Select(one => one.Guest).Union(watches.Keys);
             checks = guests.ToDictionary(guest => guest, guest =>
             {
                 var (last, state) = (checks.GetValueOrDefault(guest), watches.GetValueOrDefault(guest));

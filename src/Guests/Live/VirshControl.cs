@@ -89,7 +89,7 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
 
     static string? IndexOf(OpenImage image) => image.Node.Split('-') is ["libvirt", var index, _] ? index : null;
 
-    static string TargetOf(XElement disk) => (string?)disk.Element("target")?.Attribute("dev") ?? "";
+    static string TargetOf(XElement disk) => new DomainDisk(disk).Target;
 
     static string TargetOf(XElement devices, LiveDisk disk) =>
         devices.Elements("disk").Where(one => IndexOf(disk.Image) is { } index && (string?)one.Element("source")?.Attribute("index") == index).Select(TargetOf).FirstOrDefault()

@@ -11,7 +11,6 @@ namespace OvirtSpm.Linux.Libvirt;
 /// <summary>A watch's requests, expressed in libvirt's API. An image is named as libvirt names it: <c>vda[3]</c>.</summary>
 sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSession, IDisposable
 {
-    BlockLook? lastStats;
     Task<MigrationPhase>? phaseCall;
 
     public GuestOrders Orders => new(ExecuteAsync);
@@ -22,7 +21,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => domain.Events.ReadAllAsync(stop);
 
-    public async ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop) => await CallAsync(Look, stop);
+    public async ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop) => await CallAsync(() => Look(last), stop);
 
     public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) => CallAsync(() =>
     {
@@ -88,7 +87,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
             FileOf(disk.Layers[0]), disk.ReadOnly))];
     }
 
-    BlockLook Look()
+    BlockLook Look(BlockLook? last)
     {
         var (status, disks) = (RunStatus(), Disks());
         var phase = Phase();
@@ -108,10 +107,10 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
                 nodes[node] = new(node, driver, FileOf(layer), disk.ReadOnly || depth > 0 && jobs[disk] is null, isKnown ? image.Threshold
                     : null);
                 highest[node] = image.Highest;
-                sizes[node] = isKnown ? image.Capacity : lastStats?.Devices.FirstOrDefault(one => one.NodeName == node)?.VirtualBytes ?? 0;
+                sizes[node] = isKnown ? image.Capacity : last?.Devices.FirstOrDefault(one => one.NodeName == node)?.VirtualBytes ?? 0;
             }
         }
-        return lastStats = new BlockLook(
+        return new BlockLook(
             status, nodes, highest, new Dictionary<string, string>(),
             [.. Devices(disks, status).Select(device => device with { VirtualBytes = sizes[device.NodeName] })])
         {

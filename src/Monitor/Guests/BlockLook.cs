@@ -26,8 +26,7 @@ public sealed record BlockLook(
     public ILookup<string, string> Backing { get; init; } = BackingOf(default);
 
     /// <summary>The sockets, devices and files that the guest has open.</summary>
-    public IReadOnlyList<string> Files { get; } =
-        [.. Nodes.Values.Select(node => node.NbdSocketPath ?? node.DevicePath ?? node.FilePath).OfType<string>()];
+    public IReadOnlyList<string> Files { get; } = [.. Nodes.Values.Select(node => node.OpenPath).OfType<string>()];
 
     /// <summary>None of these commands drains a node, so they answer while a write is held (R16).</summary>
     /// <param name="last">The look before this one; null for the first.</param>

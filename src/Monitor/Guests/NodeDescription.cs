@@ -23,4 +23,7 @@ public sealed record NodeDescription(string NodeName, string Driver, string File
 
     /// <summary>Path of the file if this node has one open; null for every other node.</summary>
     public string? FilePath => Driver == "file" ? FileName : null;
+
+    /// <summary>The socket, block device or file that this node has open; null for every other node.</summary>
+    public string? OpenPath => NbdSocketPath ?? DevicePath ?? FilePath;
 }

@@ -60,7 +60,7 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
     {
         var file = new NodeDescription(bottom.Text("node-name") ?? "", bottom.Text("drv") ?? "", bottom.Text("file") ?? "", false, null);
         return new(
-            node.Text("node-name") ?? "", file.NodeName, file.NbdSocketPath ?? file.DevicePath ?? file.FilePath ?? "", node.Text("drv") == "qcow2" ? "qcow2" : "raw",
+            node.Text("node-name") ?? "", file.NodeName, file.OpenPath ?? "", node.Text("drv") == "qcow2" ? "qcow2" : "raw",
             node.Member("image")?.Number("virtual-size") ?? 0, node.Flag("ro"), node.Member("image")?.Member("format-specific")?.Member("data")?.Text("compat") == "1.1",
             [
                 .. (node.Member("dirty-bitmaps") ?? default).Items().Where(bitmap => bitmap.Text("name") is not null).Select(bitmap => new DirtyBitmap(

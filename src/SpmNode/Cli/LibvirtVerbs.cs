@@ -88,7 +88,7 @@ static class LibvirtVerbs
         }
     }
 
-    /// <summary>Certainly a disk of this host's node. Any other disk may be somebody else's, and must not wait for the node.</summary>
+    /// <summary>Only these paths are certainly the node's. A domain with other disks must not wait for it.</summary>
     static bool NeedsNode(DomainLayer layer) => layer.Path.StartsWith("/run/spm/", StringComparison.Ordinal)
         || layer.Type == "volume" && layer.Path.StartsWith($"{DomainDisks.LibvirtPool}/", StringComparison.Ordinal);
 }

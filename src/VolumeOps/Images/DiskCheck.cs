@@ -12,7 +12,7 @@ static class DiskCheck
         try
         {
             GuestDisk.Usable(volume, readOnly: true, all);
-            foreach (var layer in GuestDisk.Chain(volume, uuid => all.FirstOrDefault(other => other.Uuid == uuid)))
+            foreach (var layer in GuestDisk.Chain(volume, all))
             {
                 var fault = await FaultAsync(layer, faultAsync);
                 findings.Add(new Finding(fault is null, "volume",

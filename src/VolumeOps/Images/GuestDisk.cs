@@ -27,6 +27,10 @@ static class GuestDisk
             : volume;
     }
 
+    /// <inheritdoc cref="Chain(VolumeInfo, Func{Guid, VolumeInfo})"/>
+    public static IReadOnlyList<VolumeInfo> Chain(VolumeInfo volume, IEnumerable<VolumeInfo> all) =>
+        Chain(volume, uuid => all.FirstOrDefault(other => other.Uuid == uuid));
+
     /// <summary>It and all below it, it first.</summary>
     /// <exception cref="Refusal">Something is wrong with one of them.</exception>
     public static IReadOnlyList<VolumeInfo> Chain(VolumeInfo volume, Func<Guid, VolumeInfo?> find)
