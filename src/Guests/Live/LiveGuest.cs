@@ -1,3 +1,4 @@
+using OvirtSpm.Linux;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
@@ -64,6 +65,19 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             host.QemuAccess.Admit(layer);
         }
         return layer;
+    }
+
+    /// <summary>Lets QEMU reopen the top of a disk read-only, as it does at a snapshot.</summary>
+    /// <remarks>
+    /// After a migration, the source's libvirt resets the owner of a file that it does not know to be shared. QEMU 7.2 ignores the
+    /// failed reopen, but its bitmaps stay read-only, and every later commit into that image fails with EPERM.
+    /// </remarks>
+    public void Readmit(LiveDisk disk)
+    {
+        if (host.Volumes.Present(disk.Top) is { IsFile: true } layer && DeviceOpening.IsOwnedByRoot(layer.Path))
+        {
+            Admit(layer, isKnown: false);
+        }
     }
 
     /// <summary>Closes in QEMU what no device uses any more.</summary>

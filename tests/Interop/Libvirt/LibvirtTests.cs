@@ -33,6 +33,11 @@ public sealed class LibvirtTests
         }
         await a.RefusedAsync("virsh start vm", "is active on", "hostb", "guest 'vm' is using it");
 
+        if (kind == "file")
+        {
+            // The source's libvirt does this whenever the two hosts differ in their boot time.
+            await b.DoAsync("chown root:root /run/spm/disks/db.*");
+        }
         var before = await b.DoAsync("virsh dumpxml vm --inactive");
         await b.DoAsync($"""
             spm volume backup db --to {pool.Folder}/backups --checkpoint monday

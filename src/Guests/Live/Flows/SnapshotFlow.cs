@@ -16,6 +16,7 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         List<(LiveDisk, DiskLayer)> overlays = [];
         foreach (var (disk, layer) in disks.Zip(layers))
         {
+            guest.Readmit(disk);
             await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
             overlays.Add((disk, guest.Admit(await Host.Volumes.OpenAsync(layer.Volume))));
         }
