@@ -236,6 +236,13 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
         {
             Watch(guest, name);
         }
+        if (isActive == true)
+        {
+            // QEMU reads an image that has bitmaps to describe it, so the watch cannot connect before QEMU can open the new sockets.
+            var all = await host.Volumes.ReadAsync();
+            Admit(own.Select(one => DiskLookup.TryFind(one.Disk, all)).OfType<VolumeInfo>()
+                .SelectMany(top => SnapshotList.ChainOf(top, all)).Where(volume => host.Find(volume.Uuid) is not null));
+        }
     }
 
     /// <summary>After each look at a guest: notes external snapshots, and detaches the disks that were unplugged.</summary>
