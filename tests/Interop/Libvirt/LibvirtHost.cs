@@ -31,6 +31,8 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
             mount --bind {{folder}}/{{Name}} /run/guest
             mount --bind {{folder}}/cache /var/cache/libvirt
             for place in /sys/fs/cgroup /etc/libvirt /var/log/libvirt; do mount -t tmpfs -o mode=755 none $place; done
+            # libvirt probes QEMU again at every request if root can open /dev/kvm and its own user cannot.
+            cp -ax /dev /run/dev; rm -f /run/dev/kvm; umount -l /dev; mount --bind /run/dev /dev
             # libvirt clears the environment of its hooks.
             [ -z "$DOTNET_ROOT" ] || { mkdir -p /etc/dotnet; rm -f /etc/dotnet/install_location*; }
             [ -z "$DOTNET_ROOT" ] || echo "$DOTNET_ROOT" >/etc/dotnet/install_location
