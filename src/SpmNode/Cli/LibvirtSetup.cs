@@ -12,6 +12,11 @@ static class LibvirtSetup
     const string Abstraction = "/etc/apparmor.d/abstractions/libvirt-qemu";
     const string Rules = Abstraction + ".d/ovirt-spm", LocalRules = "/etc/apparmor.d/local/abstractions/libvirt-qemu";
     const string Include = "include if exists <abstractions/libvirt-qemu.d/ovirt-spm>";
+    const string Helper = "/etc/apparmor.d/usr.lib.libvirt.virt-aa-helper";
+    const string LocalHelperRules = "/etc/apparmor.d/local/usr.lib.libvirt.virt-aa-helper";
+
+    /// <summary>The helper reads qcow2 headers to write a guest's rules, by default only in a few directories such as /srv.</summary>
+    const string HelperRule = "/**/images/*-*-*-*-*/*-*-*-*-* r,";
     const string Fix = "Run 'spm libvirt setup'";
     const int SIGHUP = 1;
 
@@ -31,9 +36,15 @@ static class LibvirtSetup
         }
         if (File.Exists(Abstraction) && !IncludesRules)
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(LocalRules)!);
-            await File.AppendAllTextAsync(LocalRules, $"\n{Include}\n");
-            await output.WriteLineAsync($"included the AppArmor rules in {LocalRules}");
+            await AppendAsync(LocalRules, Include, output);
+        }
+        if (LacksHelperRule)
+        {
+            await AppendAsync(LocalHelperRules, HelperRule, output);
+        }
+        if (File.Exists(Helper) && Directory.Exists("/sys/kernel/security/apparmor"))
+        {
+            await HostTool.RunAsync("apparmor", "apparmor_parser", "--replace", Helper);
         }
         await DefinePoolAsync(directory);
         // libvirt looks for hooks when it starts or reloads.
@@ -69,7 +80,11 @@ static class LibvirtSetup
         if (File.Exists(Abstraction))
         {
             found.Add(File.Exists(Rules) && IncludesRules ? Fine("AppArmor", $"guests have the rules in {Rules}")
-                : Wrong("AppArmor", $"guests may not open the node's sockets, which NBD disks and backups need. {Fix}"));
+                : Wrong("AppArmor", $"guests may not open the node's sockets, nor snapshots on a LUN. {Fix}"));
+        }
+        if (LacksHelperRule)
+        {
+            found.Add(Wrong("AppArmor", $"libvirt may be unable to read the chains of disks in a directory. {Fix}"));
         }
         if (mapsDisks && !Directory.Exists("/sys/module/dm_delay") && ProcessRunner.Find("modprobe", "/usr/sbin", "/sbin") is not null
             && (await HostTool.AskAsync("kmod", "modprobe", "--dry-run", "dm-delay")).ExitCode != 0)
@@ -82,8 +97,18 @@ static class LibvirtSetup
     static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
 
     /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
-    static bool IncludesRules => File.ReadAllText(Abstraction).Contains("<abstractions/libvirt-qemu.d>", StringComparison.Ordinal)
-        || File.Exists(LocalRules) && File.ReadAllText(LocalRules).Contains(Include, StringComparison.Ordinal);
+    static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);
+
+    static bool LacksHelperRule => File.Exists(Helper) && !Has(LocalHelperRules, HelperRule);
+
+    static bool Has(string path, string text) => File.Exists(path) && File.ReadAllText(path).Contains(text, StringComparison.Ordinal);
+
+    static async Task AppendAsync(string path, string rule, TextWriter output)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        await File.AppendAllTextAsync(path, $"\n# ovirt-spm\n{rule}\n");
+        await output.WriteLineAsync($"added an AppArmor rule to {path}");
+    }
 
     static async Task InstallAsync(string resource, string path, TextWriter output)
     {

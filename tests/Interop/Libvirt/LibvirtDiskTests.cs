@@ -67,8 +67,16 @@ public sealed class LibvirtDiskTests
         await b.DoAsync("chmod -x /etc/libvirt/hooks/qemu.d/spm");
         await DefineAsync(b, Disk(path, "type='qcow2'"));
         await b.RefusedAsync("virsh start other", "not-active-on-this-host");
-        Assert.Contains("qemu.d/spm is missing or not executable", (await b.TypeAsync("spm doctor")).Output);
-        await b.DoAsync("spm libvirt setup");
+        await b.DoAsync("""
+            mkdir -p /etc/apparmor.d/abstractions; cd /etc/apparmor.d; rm -rf local
+            : >abstractions/libvirt-qemu; : >usr.lib.libvirt.virt-aa-helper; mount -t tmpfs none /sys/kernel
+            """);
+        var findings = (await b.TypeAsync("spm doctor")).Output;
+        Assert.All(["qemu.d/spm is missing or not executable", "nor snapshots on a LUN", "unable to read the chains"],
+            finding => Assert.Contains(finding, findings));
+        await b.DoAsync("spm libvirt setup; spm libvirt setup");
+        Assert.Equal("2", await b.DoAsync("grep -rh '^[^#]' /etc/apparmor.d/local | wc -l"));
+        Assert.DoesNotContain("Run 'spm libvirt setup'", (await b.TypeAsync("spm doctor")).Output);
         await b.KillAsync("node");
         await DefineAsync(b, "");
         await b.DoAsync("virsh start other");
