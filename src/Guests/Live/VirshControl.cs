@@ -49,7 +49,19 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
     public async Task CommitAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond)
     {
         var target = await NoteJobAsync(task, "commit", disk);
-        await RunAsync("blockcommit", [target, "--base", Layer(target, disk, depth + 1), depth == 0 ? "--active" : $"--top={Layer(target, disk, depth)}", .. Speed(bytesPerSecond)]);
+        var top = depth == 0 ? "--active" : $"--top={Layer(target, disk, depth)}";
+        try
+        {
+            await RunAsync("blockcommit", [target, "--base", Layer(target, disk, depth + 1), top, .. Speed(bytesPerSecond)]);
+        }
+        catch (Refusal refused) when (refused.Message.Split("unable to execute QEMU command 'block-commit': ") is [_, var cause])
+        {
+            // QEMU's own refusal proves that no job has started, so the snapshot is intact.
+            throw new QmpCommandException("block-commit", "GenericError", !cause.Contains("Permission denied", StringComparison.Ordinal)
+                ? cause
+                : $"{cause}. With AppArmor, libvirt before 12.1 cannot commit into most snapshots. "
+                    + $"{(depth == 0 ? "Use --pull, or repeat" : "Repeat")} the command while the guest is off");
+        }
     }
 
     public async Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond)

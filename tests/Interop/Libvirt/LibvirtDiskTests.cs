@@ -80,6 +80,15 @@ public sealed class LibvirtDiskTests
         await b.KillAsync("node");
         await DefineAsync(b, "");
         await b.DoAsync("virsh start other");
+
+        // A commit that QEMU refuses leaves the snapshot usable. AppArmor causes such refusals; here a read-only mount does.
+        await a.DoAsync($"""
+            base=$(readlink /run/spm/disks/db.*); spm snapshot create db --name s
+            nsenter -m -t {LibvirtHost.Pid("qemu")} mount --bind -o ro $base $base
+            """);
+        await a.RefusedAsync("spm snapshot delete db s", "QEMU refused 'block-commit'");
+        Assert.Equal("ready", (await a.GetAsync<VolumeReply>("volumes/db@s")).State);
+        await a.DoAsync("spm snapshot delete db s --pull");
         await pool.WritesOnAsync(a);
     }
 }
