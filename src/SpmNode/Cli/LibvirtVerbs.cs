@@ -61,7 +61,7 @@ static class LibvirtVerbs
                 new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
             new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting));
         var isNeeded = operation != "release" && domain.Disks.SelectMany(disk => disk.Layers).Any(NeedsNode);
-        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(250, stop))
+        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay(began), stop))
         {
             try
             {
@@ -87,6 +87,9 @@ static class LibvirtVerbs
             }
         }
     }
+
+    /// <summary>Grows with the wait, because each attempt is a line in the node's audit log.</summary>
+    static TimeSpan RetryDelay(long began) => TimeSpan.FromSeconds(Math.Clamp(Stopwatch.GetElapsedTime(began).TotalSeconds / 8, 0.25, 3));
 
     /// <summary>Only these paths are certainly the node's. A domain with other disks must not wait for it.</summary>
     static bool NeedsNode(DomainLayer layer) => layer.Path.StartsWith("/run/spm/", StringComparison.Ordinal)
