@@ -15,7 +15,13 @@ export LIBVIRT_DEFAULT_URI=qemu:///system
 starts=$2 hook=/etc/libvirt/hooks/qemu.d/spm
 chmod 755 "$BENCH_DIR"
 ip link set lo up
+mkdir "$BENCH_DIR"/{etc,work}
+mount -t overlay none -o "lowerdir=/etc,upperdir=$BENCH_DIR/etc,workdir=$BENCH_DIR/work" /etc
+mkdir -p /etc/libvirt
 for place in /run /sys/fs/cgroup /etc/libvirt /var/lib /var/log /var/cache; do mount -t tmpfs -o mode=755 none "$place"; done
+# libvirt probes QEMU again at every request if root can open /dev/kvm and its own user cannot.
+cp -ax /dev /run/dev; rm -f /run/dev/kvm; umount -l /dev; mount --bind /run/dev /dev
+getent passwd libvirt-qemu >/dev/null || useradd --system --user-group libvirt-qemu
 printf '%s\n' 'cgroup_controllers = [ ]' 'stdio_handler = "file"' 'security_driver = "none"' >/etc/libvirt/qemu.conf
 echo 'auth_unix_rw = "none"' >/etc/libvirt/libvirtd.conf
 libvirtd 2>/dev/null &
@@ -45,8 +51,10 @@ sample() {
     echo $((${EPOCHREALTIME/./} - began)) >>"$BENCH_DIR/$1"
 }
 
-# The three calls that libvirt makes for a start. They are timed alone, because they are lost in the noise of a whole start.
-foreign_calls() { for call in prepare start started; do "$hook" other "$call" begin - <"$BENCH_DIR/other.xml"; done; }
+# foreign_calls SCRIPT : the three calls that libvirt makes for a start, in its locale. They are timed alone, because they are lost
+# in the noise of a whole start.
+foreign_calls() { for call in prepare start started; do LC_ALL=C "$1" other "$call" begin - <"$BENCH_DIR/other.xml"; done; }
+install /dev/stdin "$BENCH_DIR/empty" <<<'#!/bin/sh'
 
 for ((round = 0; round < starts; round++)); do
     chmod -x "$hook"
@@ -55,7 +63,8 @@ for ((round = 0; round < starts; round++)); do
     chmod +x "$hook"
     sample ours virsh start ours --paused
     virsh -q destroy ours
-    sample calls foreign_calls
+    sample calls foreign_calls "$hook"
+    sample floor foreign_calls "$BENCH_DIR/empty"
 done
 
 median() { sort -n "$BENCH_DIR/$1" | awk '{ all[NR] = $1 } END { printf "%.1f ms", all[int((NR + 1) / 2)] / 1000 }'; }
@@ -63,3 +72,4 @@ echo "medians of $starts"
 echo "start without the hook:               $(median without)"
 echo "start with a disk of the pool:        $(median ours)"
 echo "hook calls for a guest without one:   $(median calls)"
+echo "the same calls of an empty script:    $(median floor)"
