@@ -122,14 +122,6 @@ internal static unsafe class DeviceOpening
         return Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) == 0 && (status.Mode & Libc.S_IFMT) == Libc.S_IFREG;
     }
 
-    /// <summary>Both its user and its group are root. Links are followed.</summary>
-    public static bool IsOwnedByRoot(string path)
-    {
-        FileStatus status;
-        return Libc.statx(Libc.AT_FDCWD, path, Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) == 0
-            && status is { User: 0, Group: 0 };
-    }
-
     /// <summary>The same for every path that leads to the same device or file.</summary>
     public static string IdentityOf(string path)
     {

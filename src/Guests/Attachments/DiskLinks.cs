@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
@@ -88,7 +87,7 @@ sealed partial class DiskLinks(string folder, string store)
             }
             File.Delete(draft);
             create(draft);
-            return Libc.rename(draft, path) == 0 ? path : throw new IOException($"{path} cannot be replaced.");
+            return Native.rename(draft, path) == 0 ? path : throw new IOException($"{path} cannot be replaced.");
         }
     }
 

@@ -1,4 +1,4 @@
-using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
@@ -74,7 +74,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// </remarks>
     public void Readmit(LiveDisk disk)
     {
-        if (host.Volumes.Present(disk.Top) is { IsFile: true } layer && DeviceOpening.IsOwnedByRoot(layer.Path))
+        if (host.Volumes.Present(disk.Top) is { IsFile: true } layer && FileOwner.IsRoot(layer.Path))
         {
             Admit(layer, isKnown: false);
         }

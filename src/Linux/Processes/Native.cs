@@ -26,6 +26,9 @@ static partial class Native
     [LibraryImport("libc")]
     public static partial int close(int descriptor);
 
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int rename(string from, string to);
+
     [LibraryImport("libc")]
     public static partial uint geteuid();
 
