@@ -45,7 +45,7 @@ public sealed class AttachmentTests
         await guest.FillAsync();
         await guest.QuitAsync();
         await Task.WhenAll(disks.Select(to.Client.DetachAsync));
-        Assert.All(await to.Client.AskAsync(new ListVolumesRequest()), volume => Assert.Empty(volume.ActiveOn));
+        await DeactivatedAsync(to);
         Assert.InRange(await pool.WritesInAsync(disks), guest.Writes, guest.Writes + 1);
         Assert.Empty((await from.Client.GuestsAsync()).Concat(await to.Client.GuestsAsync()));
 
@@ -67,6 +67,7 @@ public sealed class AttachmentTests
             (await to.Client.StatusAsync()).Warnings.Any(warning => warning.Contains("has lost its disks", StringComparison.Ordinal)));
         await pool.Guest.KillAsync();
         await to.Client.DetachAsync("db");
+        await DeactivatedAsync(to);
         Assert.Equal(0, await pool.WritesInAsync("db"));
 
         await NodeCluster.WaitAsync("the disk is attached", async () => (await from.Client.AttachAsync("db", new())).State == "writer");
@@ -74,6 +75,10 @@ public sealed class AttachmentTests
         await NodeCluster.WaitAsync("its host counts as down", async () =>
             (await Assert.ThrowsAsync<Refusal>(() => to.Client.AttachAsync("db", new()))).Reason == AttachRequest.HostDead);
     }
+
+    /// <summary>The source of a migration keeps a detached disk active until it sees that the destination has it or has given up.</summary>
+    static Task DeactivatedAsync(TestNode node) => NodeCluster.WaitAsync("no volume is active", async () =>
+        (await node.Client.AskAsync(new ListVolumesRequest())).All(volume => volume.ActiveOn.Count == 0));
 
     static async Task StartAsync(LivePool pool, TestNode node, int life, bool incoming, params string[] more)
     {
