@@ -21,7 +21,10 @@ internal sealed class LabShare : IAsyncDisposable
 
     private const string Root = LabKernel.InHost + "/nfs", Libraries = $"{Root}/usr/lib/x86_64-linux-gnu:{Root}/lib/x86_64-linux-gnu";
 
-    private const string Serve = "rpc.nfsd -N 3 -V 4.2 4";
+    private const string Serve = """
+        rpc.nfsd -N 3 -V 4.2 4
+        dmesg | grep 'NFSD: .* tracking' | tail -n 1 | tee /dev/stderr | grep -q nfsdcld
+        """;
 
     private LabShare(LabRun run, LabHost server) => (Run, Server, Clients) = (run, server, [new(server, 1), new(server, 2)]);
 
@@ -79,8 +82,9 @@ internal sealed class LabShare : IAsyncDisposable
         exportfs -a
         echo {LeaseTime.TotalSeconds} >/proc/fs/nfsd/nfsv4leasetime
         echo {GraceSeconds} >/proc/fs/nfsd/nfsv4gracetime
-        # It remembers over a restart who had locks.
+        # It remembers over a restart who had locks. The kernel waits only 1 s for it, and then allows no client to reclaim them.
         nfsdcld
+        until grep -qs '^inotify wd' /proc/$(pidof nfsdcld)/fdinfo/*; do sleep 0.1; done
         {Serve}
         rpc.mountd -N 3
         """);
