@@ -2,24 +2,16 @@ namespace OvirtSpm.DataPath;
 
 /// <summary>The writes of one volume that wait for it to grow, and the one question to the SPM they share.</summary>
 /// <remarks>
-/// QEMU has 16 requests under way and no more: once they all are held writes, its guest's reads and flushes wait inside QEMU,
-/// where no server can answer them. So a crowd is given the time of a usual extend and then ends as a whole. One write that
-/// fails pauses the guest, and QEMU answers nobody until the others have ended, too.
+/// They fail together when the first reaches the hold limit: that failure pauses the guest, and QEMU answers nobody until the others
+/// have ended, too.
 /// </remarks>
 internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions options, TimeProvider clock, ExportMetrics? metrics)
 {
-    /// <summary>Leaves a quarter of QEMU's 16 requests to reads and flushes.</summary>
-    public const int CrowdMin = 13;
-
-    /// <summary>Half of what a connection may have in memory (<see cref="NbdServerOptions.BytesMax"/>).</summary>
-    public const long CrowdBytesMin = 64L << 20;
-
     readonly Lock guard = new();
     readonly List<Waiter> waiting = [];
     readonly CancellationTokenSource stop = new();
     long allocatedBytes;
     long? fullSince;
-    ITimer? crowd;
     bool asking;
     bool closed;
 
@@ -35,11 +27,10 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
     }
 
     /// <summary>Waits until the volume has <paramref name="endBytes"/>.</summary>
-    /// <param name="dataBytes">What stays in memory meanwhile.</param>
     /// <returns>None: go on. NoSpace: the limit passed or the pool is full. ShuttingDown: the volume is being deactivated.</returns>
-    public async ValueTask<NbdError> WaitAsync(long endBytes, long dataBytes, CancellationToken gone)
+    public async ValueTask<NbdError> WaitAsync(long endBytes, CancellationToken gone)
     {
-        var waiter = new Waiter(endBytes, dataBytes);
+        var waiter = new Waiter(endBytes);
         var ask = false;
         lock (guard)
         {
@@ -61,7 +52,6 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
 
             fullSince = null;
             waiting.Add(waiter);
-            WatchCrowd();
             ask = !asking;
             asking = true;
         }
@@ -76,7 +66,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
         // The waiter itself is awaited: WaitAsync on it would go on by a thread of its own choosing, which no simulation can replay.
         using var left = gone.Register(() => waiter.Done.TrySetCanceled(gone));
         // R31: well before the guest's own patience ends.
-        using var limit = clock.CreateTimer(_ => waiter.Done.TrySetResult(null), null, options.HoldLimit, Timeout.InfiniteTimeSpan);
+        using var limit = clock.CreateTimer(_ => Expire(waiter), null, options.HoldLimit, Timeout.InfiniteTimeSpan);
         try
         {
             var error = await waiter.Done.Task;
@@ -88,7 +78,6 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
             lock (guard)
             {
                 waiting.Remove(waiter);
-                WatchCrowd();
             }
 
             metrics?.Held(clock.GetElapsedTime(start), outcome);
@@ -175,27 +164,13 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
         }
     }
 
-    /// <summary>Starts the time of a crowd that has formed, and stops that of one that has gone.</summary>
-    void WatchCrowd()
-    {
-        if (waiting.Count < CrowdMin && waiting.Sum(waiter => waiter.DataBytes) <= CrowdBytesMin)
-        {
-            crowd?.Dispose();
-            crowd = null;
-        }
-        else
-        {
-            crowd ??= clock.CreateTimer(_ => EndCrowd(), null, options.CrowdLimit, Timeout.InfiniteTimeSpan);
-        }
-    }
-
-    void EndCrowd()
+    void Expire(Waiter first)
     {
         lock (guard)
         {
-            if (crowd is not null)
+            if (waiting.Contains(first))
             {
-                // What the client sends next must not take all its places again.
+                // QEMU has only 16 requests in flight. Those queued behind them must not wait for another limit.
                 fullSince = clock.GetTimestamp();
                 Finish(_ => true, null);
             }
@@ -209,15 +184,11 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
             waiting.Remove(waiter);
             waiter.Done.TrySetResult(with);
         }
-
-        WatchCrowd();
     }
 
-    sealed class Waiter(long endBytes, long dataBytes)
+    sealed class Waiter(long endBytes)
     {
         public long EndBytes { get; } = endBytes;
-
-        public long DataBytes { get; } = dataBytes;
 
         /// <summary>Null: the limit passed.</summary>
         public TaskCompletionSource<NbdError?> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

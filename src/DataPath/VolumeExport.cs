@@ -169,7 +169,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return NbdError.NotSupported;
         }
 
-        if (end > table.AllocatedBytes && await held.WaitAsync(end, 0, gone) is var error and not NbdError.None)
+        if (end > table.AllocatedBytes && await held.WaitAsync(end, gone) is var error and not NbdError.None)
         {
             return Answer(error);
         }
@@ -267,7 +267,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         : ChangeAsync(write, gone);
 
     async ValueTask<NbdError> WriteWhenGrownAsync(RangeChange write, CancellationToken gone) =>
-        await held.WaitAsync(write.OffsetBytes + write.LengthBytes, write.Data.Length, gone) is var error and not NbdError.None ? Answer(error) : await ChangeAsync(write, gone);
+        await held.WaitAsync(write.OffsetBytes + write.LengthBytes, gone) is var error and not NbdError.None
+            ? Answer(error) : await ChangeAsync(write, gone);
 
     async ValueTask<NbdError> ChangeAsync(RangeChange change, CancellationToken gone)
     {

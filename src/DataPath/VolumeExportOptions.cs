@@ -16,9 +16,6 @@ public sealed record VolumeExportOptions(string Name, long MaximumBytes)
     /// <summary>R31: no write waits longer than this for space. Below 30 s: then Linux gives up a command of a SATA or IDE disk, and QEMU stands still until it returns.</summary>
     public TimeSpan HoldLimit { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long so many writes may wait for space that the guest's reads wait behind them; well above what an extend takes.</summary>
-    public TimeSpan CrowdLimit { get; init; } = TimeSpan.FromSeconds(2);
-
     /// <summary>Between two asks while the answer is <see cref="GrowthAnswer.Later"/>.</summary>
     public TimeSpan AskAgainAfter { get; init; } = TimeSpan.FromMilliseconds(100);
 

@@ -44,8 +44,6 @@ sealed class ServedLayers : IAsyncDisposable
                 var options = new VolumeExportOptions(layer.Volume, grows ? layer.SizeBytes : Math.Min(layer.SizeBytes, table.AllocatedBytes))
                 {
                     HoldLimit = grows ? GrowLimit : TimeSpan.Zero,
-                    // No guest reads beside the tool's writes, and one that fails ends the whole work.
-                    CrowdLimit = GrowLimit,
                     ReadOnly = mayWrite is null || !writable(layer),
                 };
                 VolumeExport? export = null;

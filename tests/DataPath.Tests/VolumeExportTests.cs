@@ -130,17 +130,16 @@ public sealed class VolumeExportTests : IDisposable
         Assert.Empty(device.Calls);
     }
 
-    /// QEMU has 16 requests under way in all: its guest's reads would wait behind these writes until the limit.
+    /// However many wait, the guest is not paused while a new SPM may come in time.
     [Fact]
-    public async Task A_crowd_of_held_writes_has_two_seconds_and_then_ends_as_a_whole()
+    public async Task Held_writes_wait_for_the_limit_of_the_first_and_then_fail_together()
     {
         var export = Volume();
-        var writes = Held(export, 12);
+        var writes = Held(export, 15);
         clock.Pass(TimeSpan.FromSeconds(5));
-        Assert.Equal(12, export.HeldWrites);
         writes.Add(export.WriteAsync(128 * KiB, Filled(KiB, 1), false, default).AsTask());
-        clock.Pass(TimeSpan.FromSeconds(1.9));
-        Assert.Equal(13, export.HeldWrites);
+        clock.Pass(TimeSpan.FromSeconds(14.9));
+        Assert.Equal(16, export.HeldWrites);
         clock.Pass(TimeSpan.FromSeconds(0.2));
         Assert.All(await Task.WhenAll(writes), error => Assert.Equal(NbdError.NoSpace, error));
         Assert.Equal(NbdError.NoSpace, await export.WriteAsync(128 * KiB, Filled(KiB, 1), false, default));
@@ -149,7 +148,7 @@ public sealed class VolumeExportTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_left_of_a_crowd_has_all_the_time_that_a_write_may_wait()
+    public async Task A_write_that_needs_more_than_was_granted_has_all_the_time_that_a_write_may_wait()
     {
         var export = Volume();
         var left = export.WriteAsync(200 * KiB, Filled(KiB, 1), false, default).AsTask();
@@ -160,17 +159,6 @@ public sealed class VolumeExportTests : IDisposable
         Assert.False(left.IsCompleted);
         clock.Pass(TimeSpan.FromSeconds(1));
         Assert.Equal(NbdError.NoSpace, await left);
-    }
-
-    /// The connection stops reading requests at 128 MiB.
-    [Fact]
-    public async Task Few_held_writes_with_much_data_are_a_crowd()
-    {
-        var export = Volume(new("v", 1L << 30));
-        var data = new byte[32 << 20];
-        var writes = Enumerable.Range(1, 3).Select(i => export.WriteAsync(i * 32L << 20, data, false, default).AsTask()).ToList();
-        clock.Pass(TimeSpan.FromSeconds(2));
-        Assert.All(await Task.WhenAll(writes), error => Assert.Equal(NbdError.NoSpace, error));
     }
 
     [Fact]

@@ -110,12 +110,12 @@ public class NbdQemuTests(ITestOutputHelper output)
         await IoAsync(volume.Raw(), "write -P 1 4M 64k", "read -P 1 4M 64k");
     }
 
-    /// QEMU sends no 17th request before one of the 16 is answered, and here none of them would ever reach its hold limit.
+    /// QEMU sends no 17th request before one of the 16 is answered. The read follows the first writes that fail.
     [Fact]
-    public async Task A_read_beside_any_number_of_held_writes_is_answered_soon()
+    public async Task A_read_beside_any_number_of_held_writes_is_answered_without_an_extend()
     {
         Needs("qemu-io");
-        await using var volume = new NbdVolume(lunMiB: 64, extents: 1, maximumBytes: 16 * MiB, holdLimit: TimeSpan.FromDays(1));
+        await using var volume = new NbdVolume(lunMiB: 64, extents: 1, maximumBytes: 16 * MiB, holdLimit: TimeSpan.FromSeconds(2));
         var reader = Start("qemu-io", [.. Io(volume.Raw(), [.. Enumerable.Range(0, 40).Select(i => $"aio_write {4096 + 64 * i}k 64k"), "read 0 64k"])]);
         await HeldAsync(volume);
         using var hang = new CancellationTokenSource(Hang.Limit);
