@@ -11,6 +11,7 @@ namespace OvirtSpm.Formats.Domain;
 /// SPM_RESERVE_MIB=10240
 /// SPM_WARN_PERCENT=85      from where on status, log and metrics warn
 /// SPM_NO_SHORT_PREFIX=1    commands that destroy data refuse a uuid prefix of under 8 characters
+/// SPM_TAKEOVER=quick       a silent SPM is deposed before it is proven dead
 /// </code>
 /// A tag that is no number, or stands there twice, counts as its most careful reading; <see cref="Wrong"/> names it.
 /// An option of a node would hold only while that node is SPM. oVirt and lvm2 carry the tags along and give them no meaning.
@@ -24,6 +25,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const string ReserveMibPrefix = "SPM_RESERVE_MIB=";
     public const string WarnPrefix = "SPM_WARN_PERCENT=";
     public const string NoShortPrefixTag = "SPM_NO_SHORT_PREFIX=1";
+    public const string QuickTakeoverTag = "SPM_TAKEOVER=quick";
 
     public const int LeastOvercommitPercent = 1, MostOvercommitPercent = 100_000, MostReservePercent = 90, MostReserveMib = 1 << 30;
 
@@ -32,8 +34,10 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
     public bool RefusesShortPrefixes { get; init; }
 
+    public bool IsQuickTakeover { get; init; }
+
     public static bool IsSpace(string tag) =>
-        tag == NoShortPrefixTag
+        tag is NoShortPrefixTag or QuickTakeoverTag
         || tag.StartsWith(OvercommitPrefix, StringComparison.Ordinal) || tag.StartsWith(ReservePercentPrefix, StringComparison.Ordinal)
         || tag.StartsWith(ReserveMibPrefix, StringComparison.Ordinal) || tag.StartsWith(WarnPrefix, StringComparison.Ordinal);
 
@@ -41,10 +45,11 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     {
         int? overcommit = null, percent = null, mib = null, warn = null;
         var wrong = ImmutableArray.CreateBuilder<string>();
-        var refusesShortPrefixes = false;
+        bool refusesShortPrefixes = false, isQuick = false;
         foreach (var tag in tags.Where(IsSpace))
         {
             refusesShortPrefixes |= tag == NoShortPrefixTag;
+            isQuick |= tag == QuickTakeoverTag;
             if (!Take(tag, OvercommitPrefix, LeastOvercommitPercent, MostOvercommitPercent, Math.Min, ref overcommit)
                 || !Take(tag, ReservePercentPrefix, 0, MostReservePercent, Math.Max, ref percent)
                 || !Take(tag, ReserveMibPrefix, 0, MostReserveMib, Math.Max, ref mib)
@@ -56,7 +61,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
         return new SpaceTags(overcommit, percent ?? 0, mib ?? 0, warn ?? Default.WarnPercent, new(wrong.ToImmutable()))
         {
-            RefusesShortPrefixes = refusesShortPrefixes,
+            RefusesShortPrefixes = refusesShortPrefixes, IsQuickTakeover = isQuick,
         };
     }
 
@@ -87,6 +92,11 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
         if (RefusesShortPrefixes)
         {
             tags.Add(NoShortPrefixTag);
+        }
+
+        if (IsQuickTakeover)
+        {
+            tags.Add(QuickTakeoverTag);
         }
         return tags.ToImmutable();
     }

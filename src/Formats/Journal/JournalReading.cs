@@ -17,6 +17,13 @@ public sealed record JournalReading(
 {
     private const ulong Turns = 4;
 
+    /// <summary>R35: the segment of a deposed SPM, which may still write to it and to the next one; null if there is none.</summary>
+    public ulong? SparedSequence { get; init; }
+
+    /// <summary>Whether a segment with this number would take one of those two places in the ring.</summary>
+    public bool IsSpared(JournalGeometry geometry, ulong sequence) => SparedSequence is { } spared and > 0
+        && (geometry.IndexOf(sequence) == geometry.IndexOf(spared) || geometry.IndexOf(sequence) == geometry.IndexOf(spared + 1));
+
     /// <summary>Where the log of this epoch begins.</summary>
     public ulong FirstSequence(JournalGeometry geometry, ulong epoch)
     {
@@ -30,7 +37,7 @@ public sealed record JournalReading(
         }
 
         // After many takeovers in a row that did not come to pass the ring comes round: what still counts is not overwritten.
-        while (geometry.IndexOf(first) == Log?.Header.Index || geometry.IndexOf(first) == Before?.Header.Index)
+        while (geometry.IndexOf(first) == Log?.Header.Index || geometry.IndexOf(first) == Before?.Header.Index || IsSpared(geometry, first))
         {
             first++;
         }

@@ -13,6 +13,7 @@ public sealed class JournalWriter
     private readonly Guid _pool;
     private readonly ulong _epoch;
     private readonly JournalPosition? _predecessorEnd;
+    private readonly JournalReading _before;
     private readonly ByteBuilder _records = new();
     private byte[] _buffer = [];
     private ulong _sequence;
@@ -22,7 +23,7 @@ public sealed class JournalWriter
 
     public JournalWriter(JournalGeometry geometry, Guid pool, ulong epoch, JournalReading before)
     {
-        (_geometry, _pool, _epoch) = (geometry, pool, epoch);
+        (_geometry, _pool, _epoch, _before) = (geometry, pool, epoch, before);
         (State, _predecessorEnd) = (before.State(), before.Log?.End);
         // As if the segment before were full: the first block begins one.
         (_sequence, _offset) = (before.FirstSequence(geometry, epoch) - 1, JournalGeometry.SegmentBytes);
@@ -83,6 +84,11 @@ public sealed class JournalWriter
     private (long, ReadOnlyMemory<byte>)? Fresh(CommitNote? commit, ImmutableArray<JournalRecord> records)
     {
         var (sequence, carried, sector) = (_sequence + 1, State.ToRecords(), _geometry.SectorSize);
+        while (_before.IsSpared(_geometry, sequence))
+        {
+            sequence++;
+        }
+
         _records.Clear();
         foreach (var record in carried.Concat(records))
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
@@ -32,6 +33,10 @@ public sealed class ActivationTable
 
         return new(hosts.MoveToImmutable(), kept.MoveToImmutable());
     }
+
+    /// <summary>R40: the table without the entries of boots that are over. Not to be passed to <see cref="Read"/>.</summary>
+    public ActivationTable Without(IEnumerable<FencedBoot> fenced) => new(
+        fenced.Aggregate(_hosts, (hosts, boot) => hosts.SetItem(boot.Host - 1, hosts[boot.Host - 1].Without(boot.Boot))), _sectors);
 
     public HostActivations Of(int host) => _hosts[host - 1];
 

@@ -67,6 +67,10 @@ public sealed class HostActivations
     public IEnumerable<MapOwner> ForeignOwners(MapOwner self) =>
         _parts.Where(part => part.Sector is { IsIdle: false }).Select(part => part.Sector!.Owner).Where(owner => owner != self).Distinct();
 
+    /// <summary>R40: the map as if this boot had cleared its entries.</summary>
+    public HostActivations Without(Guid boot) => new(_layout, _pool, Host, [.. _parts.Select(part =>
+        part.Sector is { } sector && sector.Owner.BootId == boot ? part with { Sector = sector.Cleared(sector.Owner, 0) } : part)]);
+
     /// <summary>The one sector to write so that the map says <paramref name="mode"/> of the slot. Pure: nothing changes here.</summary>
     /// <param name="self">This machine and boot.</param>
     /// <param name="generation">Of our host id's lease.</param>
@@ -90,8 +94,8 @@ public sealed class HostActivations
 
     /// <summary>The sector to write so that the part names no volume any more.</summary>
     /// <remarks>
-    /// R11: only for the machine itself, once it has checked that none of these volumes has a table (at once after a reboot), for
-    /// <c>spm host confirm-dead</c>, or after proven fencing. This value cannot know; the caller does. An unreadable part is made anew.
+    /// R11: only for the machine itself, once it has checked that none of these volumes has a table (at once after a reboot), and for
+    /// <c>spm host confirm-dead</c>. This value cannot know; the caller does. An unreadable part is made anew.
     /// </remarks>
     public MapChange.Write Clear(int part, MapOwner self, ulong generation)
     {

@@ -9,6 +9,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   0          superblock, one sector             64 KiB   the same once more
 ///   1 MiB      host records, first copies         host h in sector h − 1
 ///   2 MiB      host records, second copies        host h in sector h − 1
+///   3 MiB      the term sector                    zeros until a pool uses quick takeover
 ///   4 MiB      activation maps                    512-byte sectors: host h in sectors 2(h − 1), 2(h − 1) + 1; 4096: in sector h − 1
 ///   16 MiB     journal, 96 MiB                    place and size only
 ///   112 MiB    member records, first copies       host h in sector h − 1
@@ -31,6 +32,9 @@ public sealed record SpmLayout
 
     /// <summary>The same once more: one damaged sector must not make a whole domain unreadable.</summary>
     public const long SuperblockCopyOffsetBytes = 64L << 10;
+
+    /// <summary>See <see cref="TermRecord"/>. Not in the superblock: every domain has this space unused.</summary>
+    public const long TermOffsetBytes = 3L << 20;
 
     /// <summary>Host ids 1 to this have a record and a map.</summary>
     public const int Hosts = DomainLimits.MaximumHostId;
