@@ -12,24 +12,25 @@ public sealed partial class LeaseKeeper
         private bool lastWriteSucceeded = true;
         private string lastFailure = "no renewal was attempted";
 
+        private TimeSpan? failedAt;
+        private TimeSpan lookedAt = keeper.issuedAt;
+
+        private TimeSpan Due => failedAt + LeaseTiming.RenewalPause
+            ?? keeper.issuedAt + (keeper.isHurried() ? TimeSpan.FromSeconds(1) : keeper.timing.RenewalInterval + LeaseTiming.RenewalPause);
+
         public async Task<LeaseLost> RunAsync(CancellationToken stop)
         {
-            var due = keeper.issuedAt + keeper.timing.RenewalInterval + LeaseTiming.RenewalPause;
             while (true)
             {
-                try
-                {
-                    await keeper.clock.WaitAsync(due - keeper.clock.Now, stop);
-                    stop.ThrowIfCancellationRequested();
-                }
-                catch (OperationCanceledException)
+                await WaitUntilDueAsync(stop);
+                if (stop.IsCancellationRequested)
                 {
                     return new LeaseLost(LeaseLostReason.Stopped, "renewal was stopped by the caller");
                 }
 
                 // Before the renewal is issued and again before it counts: a host that slept past its deadline could otherwise renew
                 // before anything else of it ran, look fresh to its own writers, and write while another host already leads.
-                var started = keeper.clock.Now;
+                var (started, before) = (keeper.clock.Now, keeper.issuedAt);
                 var (lost, failure) = !keeper.Deadline.Holds() ? (Expired(), null)
                     : keeper.Objection?.Invoke() is { } objection ? (null, objection)
                     : await RenewAsync();
@@ -38,17 +39,32 @@ public sealed partial class LeaseKeeper
                     return lost;
                 }
 
+                failedAt = failure is null ? null : keeper.clock.Now;
+                if (failure is not null || keeper.clock.Now - before > LeaseTiming.CopyShowsAfter(keeper.timing.IoTimeout))
+                {
+                    keeper.steadySince = keeper.clock.Now;
+                }
+
                 if (failure is not null)
                 {
                     lastFailure = failure;
                     keeper.observer?.RenewalFailed(failure, keeper.Deadline.Margin);
-                    due = keeper.clock.Now + LeaseTiming.RenewalPause;
                 }
                 else
                 {
-                    due = keeper.issuedAt + keeper.timing.RenewalInterval + LeaseTiming.RenewalPause;
                     keeper.observer?.Renewed(keeper.clock.Now - started, marginBefore, keeper.Deadline.ExpiresAt!.Value);
                 }
+            }
+        }
+
+        /// <summary>Never returns early: within one second the timestamp would not change, and others count from the last change.</summary>
+        private async Task WaitUntilDueAsync(CancellationToken stop)
+        {
+            while (keeper.clock.Now < Due && !stop.IsCancellationRequested)
+            {
+                using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop, Volatile.Read(ref keeper.hurried).Token);
+                await keeper.clock.WaitAsync(Due - keeper.clock.Now, woken.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             }
         }
 
@@ -56,7 +72,8 @@ public sealed partial class LeaseKeeper
 
         private async ValueTask<(LeaseLost? Lost, string? Failure)> RenewAsync()
         {
-            var (lost, failure) = await LookAsync();
+            var (lost, failure) = keeper.isHurried() && keeper.clock.Now - lookedAt < keeper.timing.RenewalInterval
+                ? await LookAtOwnAsync() : await LookAsync();
             if (lost is not null || failure is not null)
             {
                 return (lost, failure);
@@ -91,6 +108,12 @@ public sealed partial class LeaseKeeper
             return (null, null);
         }
 
+        private async ValueTask<(LeaseLost? Lost, string? Failure)> LookAtOwnAsync()
+        {
+            var (error, now, failure) = await keeper.ReadHostAsync(keeper.hostId);
+            return (failure is null ? RenewalCheck.Judge(error, now, keeper.written!, lastWriteSucceeded) : null, failure);
+        }
+
         private async ValueTask<(LeaseLost? Lost, string? Failure)> LookAsync()
         {
             var bytes = plan.NextBytes(keeper.Hosts);
@@ -110,6 +133,7 @@ public sealed partial class LeaseKeeper
             {
                 keeper.Hosts.Look(area.AsSpan(0, bytes), askedAt, keeper.clock.Now);
                 plan.Looked(bytes);
+                lookedAt = askedAt;
             }
 
             ArrayPool<byte>.Shared.Return(area);

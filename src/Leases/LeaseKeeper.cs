@@ -1,3 +1,4 @@
+using System.Buffers;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.OnDisk;
 
@@ -27,6 +28,9 @@ public sealed partial class LeaseKeeper
     private TimeSpan issuedAt;
     private ulong generation;
     private int running;
+    private volatile Func<bool> isHurried = () => false;
+    private CancellationTokenSource hurried = new();
+    private TimeSpan steadySince;
 
     /// <param name="area">The lockspace from its first byte.</param>
     /// <param name="hostName">R30: unique per machine; equal names skip the long wait when a host id is taken again.</param>
@@ -59,6 +63,10 @@ public sealed partial class LeaseKeeper
 
     public HostTable Hosts { get; }
 
+    /// <summary>R38: for how long every renewal has succeeded on time; zero while one is late.</summary>
+    public TimeSpan SteadyFor =>
+        Deadline.Holds(timing.Expiry - LeaseTiming.CopyShowsAfter(timing.IoTimeout)) ? clock.Now - steadySince : TimeSpan.Zero;
+
     /// <summary>R8: a lease write of this host id or of a resource held under it was issued and has not returned.</summary>
     public bool HasOutstandingWrites => outstanding.Any;
 
@@ -78,7 +86,7 @@ public sealed partial class LeaseKeeper
     internal OutstandingWrites Outstanding => outstanding;
 
     /// <summary>Takes the host id: 2 T when it is free or our former life's, 5 T + 0.5 s when a copy of this machine may have it, 8 T + W + 2 T when
-    /// another name left it behind.</summary>
+    /// another name left it behind. A process that restarts soon after a crash does not wait (R33).</summary>
     /// <remarks>T is the larger of ours and the io timeout that stands on disk. <see cref="RunAsync"/> must follow at once.</remarks>
     /// <exception cref="OperationCanceledException">Stopped while waiting; what was written of us is taken back, if the storage answers.</exception>
     public async ValueTask<JoinOutcome> JoinAsync(CancellationToken stop)
@@ -91,7 +99,7 @@ public sealed partial class LeaseKeeper
                 $"host id {hostId} cannot be joined: an earlier write by this host is still in flight; check the paths to the storage");
         }
 
-        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsFormerLife);
+        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsFormerLife, IsFormerLife is not null && Generation == 0);
         JoinOutcome? outcome = null;
         try
         {
@@ -138,7 +146,11 @@ public sealed partial class LeaseKeeper
                         : join.Wrote(clock.Now);
                     break;
                 case JoinEffect.Done { Outcome: JoinOutcome.Joined joined }:
-                    (written, issuedAt) = (join.Written, join.IssuedAt);
+                    if (await LookAroundAsync() is { } unread)
+                    {
+                        return new JoinOutcome.IoFailed($"joining host id {hostId}: {unread}");
+                    }
+                    (written, issuedAt, steadySince) = (join.Written, join.IssuedAt, clock.Now);
                     Volatile.Write(ref generation, joined.Generation);
                     Deadline.Renew(issuedAt);
                     return joined;
@@ -146,6 +158,20 @@ public sealed partial class LeaseKeeper
                     return done.Outcome;
             }
         }
+    }
+
+    /// <summary>R23: fills <see cref="Hosts"/>, so that other hosts are known before the first renewal.</summary>
+    /// <returns>Why the lockspace could not be read.</returns>
+    private async ValueTask<string?> LookAroundAsync()
+    {
+        var (area, askedAt) = (ArrayPool<byte>.Shared.Rent(geometry.AlignBytes), clock.Now);
+        var failure = await io.ReadAsync(0, area.AsMemory(0, geometry.AlignBytes), timing.IoTimeout);
+        if (failure is null)
+        {
+            Hosts.Look(area.AsSpan(0, geometry.AlignBytes), askedAt, clock.Now);
+            ArrayPool<byte>.Shared.Return(area);
+        }
+        return failure;
     }
 
     /// <summary>Takes back what an attempt that ended early wrote: it would count as a living host until it is proven dead.</summary>
@@ -198,6 +224,13 @@ public sealed partial class LeaseKeeper
         }
     }
 
+    /// <summary>Lets others notice a failure of this host within seconds, for as long as <paramref name="lasts"/> holds.</summary>
+    public void RenewEverySecond(Func<bool> lasts)
+    {
+        isHurried = lasts;
+        Interlocked.Exchange(ref hurried, new()).Cancel();
+    }
+
     /// <summary>Gives the host id back, so that nobody has to wait for it. Only after <see cref="RunAsync"/> returned and all users stopped.</summary>
     /// <remarks>R8: waits at most T for writes that are still out; when one remains the host id is left to expire instead.</remarks>
     /// <exception cref="InvalidOperationException">The renewal loop still runs.</exception>
@@ -247,6 +280,10 @@ public sealed partial class LeaseKeeper
             : ours && Deadline.Holds() && Generation == life ? ConfirmOutcome.Ours
             : ConfirmOutcome.NotOurs;
     }
+
+    /// <returns>Another host id's sector; null if it cannot be read.</returns>
+    public async ValueTask<LeaderRecord?> PeekAsync(int id) =>
+        id >= 1 && id <= geometry.MaxHosts && await ReadHostAsync(id) is (RecordError.None, { } record, _) ? record : null;
 
     /// <summary>One host id's sector, for judging an owner.</summary>
     internal async ValueTask<(RecordError Error, LeaderRecord? Record, string? IoError)> ReadHostAsync(int id)

@@ -73,6 +73,17 @@ public sealed record LeaseTiming
     /// <summary>R30: a host that lives has renewed by then, even if that took T.</summary>
     public static TimeSpan CopyShowsAfter(TimeSpan ioTimeout) => (3 * ioTimeout) + RenewalPause;
 
+    /// <summary>R33: for how long after the timestamp of a renewal no rival can have taken that host id.</summary>
+    /// <remarks>
+    /// A clone waits for <see cref="CopyShowsAfter"/>. Any other rival waits 8 T + W, but perhaps from the renewal before: the one on
+    /// disk may have been issued just before the deadline, and have landed after the rival's last read. Only W is certain then.
+    /// </remarks>
+    public TimeSpan RestartWindow(TimeSpan ioTimeoutOnDisk)
+    {
+        var window = new[] { CopyShowsAfter(ioTimeoutOnDisk), WatchdogTimeout, UnknownHostWatchdog }.Min();
+        return window - window * ClockRatePartsPerMillion / 1_000_000;
+    }
+
     /// <summary>How long another host's lease must stay unchanged, on our clock, before it is dead.</summary>
     /// <param name="itsIoTimeout">From its sector; zero when it states none.</param>
     /// <param name="itsWatchdog">From its host record; null when it has none.</param>

@@ -12,7 +12,7 @@ public sealed class EarlyTimerTests
         pool.Area.Log.Clear();
         var began = pool.Clock.Now;
         Assert.IsType<JoinOutcome.Joined>(await pool.Host(1).Keeper.JoinAsync(CancellationToken.None));
-        Assert.Equal([false, true, false], pool.Area.Log.Select(io => io.Write));
+        Assert.Equal([false, true, false, false], pool.Area.Log.Select(io => io.Write));
         Assert.InRange((pool.Clock.Now - began).TotalMilliseconds, 2000, 2010);
     }
 }

@@ -43,7 +43,7 @@ internal sealed class Pool
         change(record!).Format(Area.Bytes.AsSpan(offset, 512));
     }
 
-    private sealed class First : IChoice
+    public sealed class First : IChoice
     {
         public int Pick(int count, string what) => 0;
     }

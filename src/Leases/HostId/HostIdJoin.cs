@@ -7,6 +7,7 @@ namespace OvirtSpm.Leases.HostId;
 /// A delta lease (Chockler and Malkhi's light-weight lease): write, wait longer than any rival's write could take, and read back.
 /// <code>
 /// free, or held under our own name      write ── wait 2 To ── read: ours? joined
+/// just renewed in this boot (R33)       write ── read: ours? joined
 /// held under our own name, by a copy?   watch 3 To + 0.5 s without a change, then as above
 /// held under another name               watch 8 To + W without a change, then as above
 /// </code>
@@ -15,9 +16,12 @@ namespace OvirtSpm.Leases.HostId;
 /// Source: sanlock 3.8.5, delta_lease.c; waits measured.
 /// </remarks>
 /// <param name="isFormerLife">R30: asked of a generation that our own name held: was that this machine, and has it ended? Null: it was.</param>
+/// <param name="isRestart">R33: this process has not held the host id before, and <paramref name="isFormerLife"/> checks the boot.</param>
 internal sealed class HostIdJoin(
-    LeaseName hostName, int hostId, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, Func<ulong, bool>? isFormerLife = null)
+    LeaseName hostName, int hostId, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf,
+    Func<ulong, bool>? isFormerLife = null, bool isRestart = false)
 {
+    private bool continuesFormerLife;
     private LeaderRecord? seen;
     private TimeSpan seenAt;
     private TimeSpan? joinWaitEnds;
@@ -39,10 +43,11 @@ internal sealed class HostIdJoin(
             return ReadBack(now, askedAt);
         }
 
+        continuesFormerLife = false;
         var isOurName = now.Resource.Means(hostName);
         if (now.Timestamp == 0 || (isOurName && isFormerLife?.Invoke(now.OwnerGeneration) != false))
         {
-            seen = now;
+            (seen, continuesFormerLife) = (now, isRestart && now.Timestamp != 0);
             return JoinEffect.WriteSector;
         }
 
@@ -97,9 +102,14 @@ internal sealed class HostIdJoin(
     public JoinEffect Wrote(TimeSpan now)
     {
         // R19: a rival's write may take as long as ours may.
-        joinWaitEnds ??= now + LeaseTiming.JoinFreeOf(Max(OnDiskTimeout(seen!), timing.IoTimeout));
+        joinWaitEnds ??= IsRenewal(now) ? now : now + LeaseTiming.JoinFreeOf(Max(OnDiskTimeout(seen!), timing.IoTimeout));
         return new JoinEffect.Wait(Min(joinWaitEnds.Value - now, timing.RenewalInterval));
     }
+
+    /// <summary>R33: the timestamp on disk is from this boot's clock, and too recent for any rival to have acted on it.</summary>
+    private bool IsRenewal(TimeSpan now) =>
+        continuesFormerLife && seen!.Timestamp <= LeaseClock.OnDisk(now, 0)
+        && now - TimeSpan.FromSeconds(seen.Timestamp) < timing.RestartWindow(OnDiskTimeout(seen));
 
     private JoinEffect ReadBack(LeaderRecord now, TimeSpan askedAt)
     {

@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>All host ids of a lockspace as this host sees them. Written by the renewal loop, read by anybody.</summary>
+/// <summary>All host ids of a lockspace as this host sees them. Written by joins and renewals, read by anybody.</summary>
 /// <remarks>Clocks of two hosts are never compared: a host lives while its sector keeps changing on <em>our</em> clock.</remarks>
 public sealed class HostTable
 {
@@ -36,7 +36,7 @@ public sealed class HostTable
         seenBytes = new byte[(geometry.MaxHosts + 1) * LeaderRecord.SizeBytes];
     }
 
-    /// <summary>Every host id that was ever used, in order; ids that nobody ever held are left out. Empty before the first renewal.</summary>
+    /// <summary>Every host id that was ever used, in order; ids that nobody ever held are left out. Empty before the first join.</summary>
     public IReadOnlyList<HostView> Snapshot()
     {
         List<HostView> views = [];

@@ -149,7 +149,8 @@ public sealed partial class ResourceLease
                     $"'{lease.resource}' is owned by host id {owner}, whose sector in the lockspace is damaged: {error.Explain()}"));
             }
 
-            if (watch.IsGone(record, askedAt, lease.clock.Now) || (await lease.IsReleasedByVoteAsync(leader)).Released)
+            if (watch.IsGone(record, askedAt, lease.clock.Now) || (await lease.IsReleasedByVoteAsync(leader)).Released
+                || (options.Depose != 0 && options.Depose == leader.LeaseVersion))
             {
                 steps = steps.OwnerIsGone(lease.NowSeconds);
                 return await AwaitSharersAsync();

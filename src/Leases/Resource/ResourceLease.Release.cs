@@ -43,6 +43,23 @@ public sealed partial class ResourceLease
             return IoFailed(readFailure);
         }
 
+        if (ours.MayBeDeposed && error == RecordError.None && leader!.LeaseVersion > ours.Leader.LeaseVersion)
+        {
+            // R37: the leader is the successor's, which is waiting for this vote.
+            if (!StillUs(ours))
+            {
+                return Lost();
+            }
+
+            if (await WriteReleasedAsync(ours.Vote) is { } resignFailure)
+            {
+                return IoFailed(resignFailure);
+            }
+
+            Volatile.Write(ref held, null);
+            return new ReleaseOutcome.Released(ByVoteOnly: true);
+        }
+
         if (ours.IsGivenBack && error == RecordError.None && leader!.LeaseVersion > ours.Leader.LeaseVersion && !NamesUs(leader, ours))
         {
             // An earlier try got as far as the leader, and somebody has taken it since.

@@ -1,0 +1,51 @@
+using OvirtSpm.Leases.OnDisk;
+
+namespace OvirtSpm.Leases.Resource;
+
+/// <summary>What has become of an owner that was deposed.</summary>
+public enum DeposedOwner
+{
+    /// <summary>Its writes may still be in flight.</summary>
+    MayWrite,
+
+    /// <summary>It is alive, and has released its grant.</summary>
+    Resigned,
+
+    /// <summary>It has left, has restarted, or is proven dead.</summary>
+    Gone,
+}
+
+/// <summary>R37: grants that may be taken from a living owner (<see cref="AcquireOptions.Depose"/>).</summary>
+public sealed partial class ResourceLease
+{
+    private (int Host, ulong Generation, OwnerWatch Watch)? deposed;
+
+    /// <summary>A grant that could be deposed has not been released yet, so a successor may be waiting for that.</summary>
+    public bool OwesResignation => Volatile.Read(ref held) is { MayBeDeposed: true };
+
+    /// <summary>From now on a higher version on disk is expected, and the release is recorded in this host's vote.</summary>
+    public void AllowDeposing() => Volatile.Write(ref held, held is { } ours ? ours with { MayBeDeposed = true } : null);
+
+    /// <summary>Applies the proofs that an acquisition would have waited for. One call at a time; it may run beside the others.</summary>
+    public async ValueTask<DeposedOwner> JudgeDeposedAsync(int host, ulong generation, ulong version)
+    {
+        if (deposed is not { } known || (known.Host, known.Generation) != (host, generation))
+        {
+            deposed = known =
+                (host, generation, new OwnerWatch(host, generation, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Sighting(host)));
+        }
+
+        var askedAt = clock.Now;
+        if (await keeper.ReadHostAsync(host) is (RecordError.None, { } record, _) && known.Watch.IsGone(record, askedAt, clock.Now))
+        {
+            return DeposedOwner.Gone;
+        }
+
+        // R8: a host releases its vote, or votes again, only after all writes under its grant have completed.
+        var sector = new byte[geometry.SectorSize];
+        return await io.ReadAsync(offset + geometry.VoteOffset(host), sector, keeper.Timing.IoTimeout) is null
+            && BallotBlock.TryParse(sector, host, geometry.MaxHosts, out var vote) == RecordError.None
+            && (vote.LeaseVersion > version || (vote.LeaseVersion == version && vote.IsReleased))
+            ? DeposedOwner.Resigned : DeposedOwner.MayWrite;
+    }
+}
