@@ -16,4 +16,8 @@ public interface IWriteGuard
     /// <summary>R25: reads the lease on the disk again; asked directly before the first header of a commit, beside the last look at the headers.</summary>
     /// <returns>Why the header must not be written; null when it may.</returns>
     ValueTask<string?> ConfirmAsync() => default;
+
+    /// <summary>R34: asked directly before every further header and after the last, in case this writer can be deposed.</summary>
+    /// <inheritdoc cref="ConfirmAsync"/>
+    ValueTask<string?> ConfirmTermAsync() => default;
 }

@@ -47,17 +47,18 @@ public readonly record struct MetadataRing
     /// <param name="live">Null when there is none.</param>
     /// <param name="sizeBytes">With the closing NUL.</param>
     /// <param name="takeover">R4: the epoch whose first text this is; leaves out where former writers' texts could be landing right now.</param>
+    /// <param name="spared">R35: from <see cref="Spare"/>.</param>
     /// <returns>Null when there is no such place.</returns>
-    public long? Next(TextLocation? live, long sizeBytes, ulong? takeover = null)
+    public long? Next(TextLocation? live, long sizeBytes, ulong? takeover = null, ReadOnlySpan<RingPiece> spared = default)
     {
         var needed = RoundUp(sizeBytes);
         if (live is not { IsEmpty: false, IsIgnored: false } text)
         {
             // R4: a predecessor that saw the same emptiness begins at the front.
-            return takeover is { } number ? TurnOf(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)])
-                : Fits(FirstBytes, needed, []) ? FirstBytes : null;
+            return takeover is { } number ? TurnOf(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes), .. spared])
+                : Fits(FirstBytes, needed, spared) ? FirstBytes : null;
         }
-        Span<RingPiece> taken = stackalloc RingPiece[4];
+        Span<RingPiece> taken = stackalloc RingPiece[4 + spared.Length];
         var (first, second) = Pieces(text);
         taken[0] = first;
         taken[1] = second;
@@ -74,7 +75,8 @@ public readonly record struct MetadataRing
                 taken[count++] = new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes);
             }
         }
-        var forbidden = taken[..count];
+        spared.CopyTo(taken[count..]);
+        var forbidden = taken[..(count + spared.Length)];
         if (takeover is { } epoch && TurnOf(epoch, needed, forbidden) is { } turn)
         {
             return turn;
@@ -90,6 +92,15 @@ public readonly record struct MetadataRing
             best = Better(best, RoundUp(piece.EndBytes), behind, needed, forbidden);
         }
         return Better(best, FirstBytes, behind, needed, forbidden);
+    }
+
+    /// <summary>R35: a deposed writer's text, and wherever its next two can lie: this copy's header may be one commit behind.</summary>
+    public RingPiece[] Spare(long offsetBytes, long sizeBytes)
+    {
+        var (first, second) = Pieces(new TextLocation(offsetBytes, sizeBytes, 0, 0));
+        var behind = Math.Max(FirstBytes, RoundUp(second.LengthBytes > 0 ? second.EndBytes : first.EndBytes));
+        var end = behind + (2 * MaxTextBytes);
+        return [first, second, new(behind, Math.Min(end, AreaBytes)), end > LastBytes ? new(0, FirstBytes + (2 * MaxTextBytes)) : default];
     }
 
     /// <summary>R4: another place for each epoch of a row.</summary>

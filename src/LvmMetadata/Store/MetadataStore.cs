@@ -29,6 +29,10 @@ public sealed class MetadataStore
     /// <summary>What was last read, taken over or committed.</summary>
     public VolumeGroup Current { get; private set; }
 
+    /// <summary>Where each copy's header points; zeros for one that cannot be read.</summary>
+    public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Texts =>
+        [.. copies.Select(copy => (copy.Location?.OffsetBytes ?? 0, copy.Location?.SizeBytes ?? 0))];
+
     /// <summary>Epoch this store may commit in; null before a takeover and after an unknown outcome (R6).</summary>
     public ulong? Epoch { get; private set; }
 
@@ -83,13 +87,14 @@ public sealed class MetadataStore
         Func<VolumeGroupDraft, string?>? reapply = null;
         if (journal is not null)
         {
+            copies = MetadataCopy.From(pvs, read);
             var basis = await journal(found);
             reapply = basis.Reapply;
             if (basis.Objection is { } against)
             {
                 return new TakeOverOutcome.NotIssued(against);
             }
-            writer.Journal = basis.Journal;
+            (writer.Journal, writer.Spared) = (basis.Journal, basis.Spared);
         }
         // R3: so that the order of seqnos agrees with the order of epochs, whatever the predecessor still gets written.
         if (TakeOverRules.FirstSeqno(read, guard.Epoch) is not { } seqno)

@@ -14,6 +14,9 @@ internal sealed class MetadataWriter
     /// <summary>Null where no journal is kept.</summary>
     public ICommitJournal? Journal { get; set; }
 
+    /// <summary>R35: a deposed writer's text in each copy.</summary>
+    public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Spared { get; set; } = [];
+
     /// <param name="copies">All used copies; on success each knows its new place.</param>
     /// <param name="isFirst">R4: the first text of an epoch.</param>
     /// <remarks>
@@ -29,7 +32,9 @@ internal sealed class MetadataWriter
         for (var i = 0; i < copies.Count; i++)
         {
             // R4: one text is limited to a share of the ring, so that there is always room beside the live one and a stray one.
-            if (size > copies[i].Ring.MaxTextBytes || copies[i].Ring.Next(copies[i].Location, size, isFirst ? guard.Epoch : null) is not { } place)
+            var ring = copies[i].Ring;
+            var spared = i < Spared.Count ? ring.Spare(Spared[i].OffsetBytes, Spared[i].SizeBytes) : [];
+            if (size > ring.MaxTextBytes || ring.Next(copies[i].Location, size, isFirst ? guard.Epoch : null, spared) is not { } place)
             {
                 return new CommitOutcome.NotIssued(
                     $"{copies[i].Where}: a text of {size} bytes does not fit beside the current one; at most {copies[i].Ring.MaxTextBytes} bytes fit: remove volumes or tags");
@@ -105,6 +110,10 @@ internal sealed class MetadataWriter
                 var location = new TextLocation(places[i], size, crc, 0);
                 var (copy, memory) = (copies[i], DiskMemory.Rent(copies[i].HeaderWriteBytes));
                 var header = await HeaderSectorAsync(copy, location, memory);
+                if (i > 0 && await guard.ConfirmTermAsync() is { } deposed)
+                {
+                    return new CommitOutcome.Unknown(deposed);
+                }
                 // R2: behind every read, or a host that sleeps while it waits for one wakes up and writes.
                 if (Issue(copy.Pv, copy.Area.OffsetBytes, header) is not { } writing)
                 {
@@ -118,6 +127,11 @@ internal sealed class MetadataWriter
                     await copy.Pv.FlushAsync();
                 }
                 written.Add(copies[i] with { Location = location });
+            }
+            // R34: a successor may have read before the last header landed, and after a late write had taken the first one back.
+            if (await guard.ConfirmTermAsync() is { } replaced)
+            {
+                return new CommitOutcome.Unknown(replaced);
             }
             // R1: what returned after the deadline is not acknowledged, although it may well be there.
             if (!guard.MayWrite())
