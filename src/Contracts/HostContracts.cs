@@ -45,3 +45,15 @@ public sealed record ConfirmDeadRequest(string Name);
 /// <param name="Cleared">Slots that are not in use by that host any more.</param>
 /// <param name="Repaired">Parts of its map that could not be believed and were made anew.</param>
 public sealed record ConfirmDeadReply(int HostId, string Name, IReadOnlyList<int> Cleared, int Repaired);
+
+/// <summary>Power a host off through its fence agent, and release the volumes that were active on it.</summary>
+/// <param name="Force">Also if the host shows signs of life. Without it, the host must be silent on both the storage and the network.</param>
+public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<FenceHostReply>
+{
+    /// <summary>Its name or host id.</summary>
+    public string Host { get; init; } = "";
+}
+
+/// <param name="Volumes">How many were released; 0 if the host had been fenced before.</param>
+/// <param name="Problem">Why the host could not be powered on again.</param>
+public sealed record FenceHostReply(int HostId, string Name, int Volumes, string? Problem = null);

@@ -12,6 +12,7 @@ namespace OvirtSpm.Contracts;
 /// <param name="Ranked">The same warnings, with how bad each is.</param>
 /// <param name="Kind">Of the domain, as in <see cref="DomainReply"/>. On a host's own disk one node is the only one: it leads without a lease.</param>
 /// <param name="StaleWrites">Writes of a former SPM that landed late on the metadata, were found and replaced from memory.</param>
+/// <param name="DeposedHostId">Set while this node is the interim SPM: the former SPM, which may still write.</param>
 public sealed record StatusReply(
     string Domain,
     int HostId,
@@ -44,7 +45,8 @@ public sealed record StatusReply(
     DateTimeOffset? Time = null,
     IReadOnlyList<WarningReply>? Ranked = null,
     string Kind = "block",
-    DataPathReply? DataPath = null);
+    DataPathReply? DataPath = null,
+    int? DeposedHostId = null);
 
 /// <summary>The way of guests' reads and writes to a LUN.</summary>
 /// <param name="Activation">Of the next volume: <c>dm</c> or <c>nbd</c>.</param>
@@ -106,9 +108,11 @@ public sealed record GuestDiskReply(
 /// <summary>How a thin volume grows now, with the arithmetic. Sizes are bytes, rates bytes per second.</summary>
 /// <param name="AwaitedBytes">factor × rate × latency.</param>
 /// <param name="LastingBytes">rate × span.</param>
-/// <param name="WatermarkBytes">Free space at which an extend is asked for: the larger of awaited and minimum.</param>
-/// <param name="ChunkBytes">What one extend adds: the largest of minimum, lasting and watermark, in whole extents.</param>
+/// <param name="WatermarkBytes">Free space at which an extend is asked for: the largest of awaited, minimum and headroom.</param>
+/// <param name="ChunkBytes">What one extend adds: the largest of minimum, lasting and awaited, in whole extents.</param>
 /// <param name="Source">Who measured it.</param>
+/// <param name="HeadroomBytes">What the guest would write in 15 s, as far as the pool can spare it.</param>
 public sealed record GrowthReply(
     double BytesPerSecond, double LatencySeconds, int Factor, long AwaitedBytes, long MinimumWatermarkBytes, long WatermarkBytes,
-    double SpanSeconds, long LastingBytes, long MinimumChunkBytes, long MaximumChunkBytes, long ChunkBytes, string Source);
+    double SpanSeconds, long LastingBytes, long MinimumChunkBytes, long MaximumChunkBytes, long ChunkBytes, string Source,
+    long HeadroomBytes = 0);

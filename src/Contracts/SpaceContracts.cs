@@ -8,15 +8,17 @@ namespace OvirtSpm.Contracts;
 /// <param name="Level"><c>ample</c>, <c>low</c>, <c>soon</c>, <c>reserve</c>, <c>full</c>; null where nobody follows it.</param>
 /// <param name="SecondsToFull">At the rate of the last minutes; null while nothing is allocated.</param>
 /// <param name="RefusesShortPrefixes">Commands that destroy data refuse a uuid prefix of under 8 characters.</param>
+/// <param name="Takeover"><c>quick</c>; null for <c>proven</c>, the default.</param>
 public sealed record SpaceReply(
     long SizeBytes, long FreeBytes, long PromisedBytes, int? OvercommitPercent, long? PromiseLimitBytes, long ReserveBytes, int WarnPercent,
     string? Level = null, double? BytesPerSecond = null, double? SecondsToFull = null, long UnseenBytes = 0,
-    bool? RefusesShortPrefixes = null);
+    bool? RefusesShortPrefixes = null, string? Takeover = null);
 
 /// <summary>Change the rules; what is null stays as it is.</summary>
 /// <param name="OvercommitPercent">0: no limit.</param>
 /// <param name="ReservePercent">With <paramref name="ReserveMib"/>: the larger of the two counts.</param>
+/// <param name="Takeover"><c>quick</c> or <c>proven</c>.</param>
 public sealed record SpaceRequest(
     int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null,
-    bool? RefusesShortPrefixes = null)
+    bool? RefusesShortPrefixes = null, string? Takeover = null)
     : IPoolRequest<SpaceReply>;

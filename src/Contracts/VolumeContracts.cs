@@ -98,8 +98,10 @@ public sealed record ExtendVolumeRequest(
 
 /// <summary>The answer that a host loads without reading metadata (R12).</summary>
 /// <param name="Segments">All segments of the volume in order.</param>
+/// <param name="SpareBytes">What the pool can allocate below its warning level; it limits headroom. Null from an earlier release.</param>
 public sealed record ExtendVolumeReply(
-    string Volume, long AllocatedBytes, long MaximumBytes, ulong Epoch, uint Seqno, IReadOnlyList<SegmentReply> Segments);
+    string Volume, long AllocatedBytes, long MaximumBytes, ulong Epoch, uint Seqno, IReadOnlyList<SegmentReply> Segments,
+    long? SpareBytes = null);
 
 /// <summary>A run of extents: where on which physical volume, bytes.</summary>
 public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long LengthBytes);

@@ -31,6 +31,9 @@ sealed class GuestService(
     /// <summary>For volumes that grow without being asked for: what one takes by now. Null where the SPM gives the space.</summary>
     public Func<Guid, long>? GrowsAlone { get; init; }
 
+    /// <summary>The space from which guests may take headroom.</summary>
+    public Func<long> SpareBytes { get; init; } = () => 0;
+
     /// <summary>Told of guests that stop for want of their storage, and go on.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
@@ -170,13 +173,15 @@ sealed class GuestService(
         {
             return null;
         }
-        var weighed = policy.Weigh(disk.BytesPerSecond, disk.ExtendLatency);
+        var headroom = GrowthPolicy.HeadroomBytes(disk.SustainedBytesPerSecond, SpareBytes());
+        var weighed = policy.Weigh(disk.BytesPerSecond, disk.ExtendLatency, headroom);
         return new GrowthReply(
             weighed.BytesPerSecond, weighed.Latency.TotalSeconds, weighed.Factor, weighed.AwaitedBytes, weighed.MinimumWatermarkBytes, weighed.WatermarkBytes,
             weighed.Span.TotalSeconds, weighed.LastingBytes, weighed.MinimumChunkBytes, weighed.MaximumChunkBytes, weighed.ChunkBytes,
             weighed.IsMeasured ? "measured: highest write from QEMU's threshold events and polling, "
                 + $"slowest of the last {disk.Extends} extends"
-                : "not measured yet: the minimum");
+                : "not measured yet: the minimum",
+            headroom);
     }
 
     /// <summary>Under the lock of the guests: two askers at once would start two loops, and one of them would never be stopped.</summary>
@@ -279,9 +284,11 @@ sealed class GuestService(
             return new GrowthDecision(input.AllocatedBytes + 1, Never);
         }
         // The threshold belongs to the size of now; the target is what is asked for once it is passed.
-        var step = policy.Next(input.AllocatedBytes, input.MaximumBytes, input.BytesPerSecond, input.ExtendLatency, input.HighestWrittenBytes);
+        var (size, maximum, highest, rate, latency, sustained) = input;
+        var headroom = GrowthPolicy.HeadroomBytes(sustained, SpareBytes());
         return new GrowthDecision(
-            step.TargetBytes, policy.ThresholdBytes(input.AllocatedBytes, input.MaximumBytes, input.BytesPerSecond, input.ExtendLatency));
+            policy.Next(size, maximum, rate, latency, highest, headroom).TargetBytes,
+            policy.ThresholdBytes(size, maximum, rate, latency, headroom));
     }
 
     sealed class Watched

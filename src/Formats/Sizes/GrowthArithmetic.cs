@@ -11,7 +11,7 @@ namespace OvirtSpm.Formats.Sizes;
 /// <param name="Latency">Slowest of the recent extends; zero: none yet.</param>
 /// <param name="Factor">Of safety.</param>
 /// <param name="AwaitedBytes">What the guest may write until an extend is in use, times the factor.</param>
-/// <param name="WatermarkBytes">Free space at which is asked.</param>
+/// <param name="WatermarkBytes">Free space at which an extend is requested; headroom raises it after the chunk is calculated.</param>
 /// <param name="Span">For how long a chunk should last.</param>
 /// <param name="LastingBytes">What the guest writes in that time.</param>
 /// <param name="ChunkBytes">What one extend adds.</param>

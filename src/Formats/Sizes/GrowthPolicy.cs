@@ -9,6 +9,7 @@ namespace OvirtSpm.Formats.Sizes;
 /// <b>Chunk</b>: what one extend adds. It should keep the guest going for a while, so that commits stay few, and it must add more
 /// than a watermark, or the new threshold lies behind the guest again:
 /// <c>chunk = max(minimum, rate × span, watermark)</c>, rounded up to extents, at most the maximum chunk.
+/// <b>Headroom</b> then raises the watermark, not the chunk, so that a writing guest outlasts a change of the SPM.
 /// <b>Target</b>: <c>max(size + chunk, written + watermark + 1 extent)</c>, rounded up, at most oVirt's maximum for the capacity.
 /// <b>Threshold</b>: target − watermark.
 /// <para>
@@ -23,7 +24,8 @@ namespace OvirtSpm.Formats.Sizes;
 /// <param name="Name">For people and logs.</param>
 /// <param name="InitialBytes">Size of a new thin volume's LV.</param>
 /// <param name="MinimumChunkBytes">The least one extend adds.</param>
-/// <param name="MaximumChunkBytes">The most one extend adds (more only when the guest is already further), and the highest watermark.</param>
+/// <param name="MaximumChunkBytes">The most one extend adds (more only when the guest is already further), and the highest watermark
+/// without headroom.</param>
 /// <param name="ChunkSpan">For how long a chunk should last at the measured rate; zero: the chunk does not depend on it.</param>
 /// <param name="MinimumWatermarkBytes">The least free space at which is asked.</param>
 /// <param name="LatencyFactor">How many times rate × latency the watermark is; 0: it does not depend on them.</param>
@@ -60,6 +62,14 @@ public sealed record GrowthPolicy(
         MinimumWatermarkBytes: 2048L << 20,
         LatencyFactor: 0);
 
+    /// <summary>For how long a writing guest has space without an SPM.</summary>
+    public static readonly TimeSpan HeadroomSpan = TimeSpan.FromSeconds(15);
+
+    private const long MaximumHeadroomBytes = 8L << 30;
+
+    /// <summary>One disk gets this part of the spare space at most, so that all headroom shrinks as the pool fills.</summary>
+    private const int SpareShares = 4;
+
     /// <summary>Rates and latencies beyond these are faults of the measurement, not of the guest.</summary>
     private const double HighestRate = 1L << 40;
     private static readonly TimeSpan LongestLatency = TimeSpan.FromMinutes(1);
@@ -68,16 +78,21 @@ public sealed record GrowthPolicy(
     public long Initial(long capacityBytes) =>
         Math.Max(ExtentBytes, CowSizes.RoundUp(Math.Min(InitialBytes, capacityBytes), ExtentBytes));
 
+    /// <param name="spareBytes">See <see cref="PoolSpace.SpareBytes"/>.</param>
+    public static long HeadroomBytes(double sustainedBytesPerSecond, long spareBytes) => (long)Math.Min(
+        Rate(sustainedBytesPerSecond) * HeadroomSpan.TotalSeconds, Math.Clamp(spareBytes / SpareShares, 0, MaximumHeadroomBytes));
+
     /// <param name="sizeBytes">What the LV has now.</param>
     /// <param name="maximumBytes">What it may have at most: <see cref="CowSizes.MaximumBytes"/>.</param>
     /// <param name="bytesPerSecond">Measured write rate; 0 when unknown. What is no rate (negative, not a number) counts as 0.</param>
     /// <param name="latency">Measured time from event to usable space, a high percentile; zero when unknown.</param>
     /// <param name="writtenBytes">How far the guest has written or wants to write; 0 when unknown.</param>
     /// <returns>The next size, also when the volume has room: the caller decides when to ask.</returns>
-    public GrowthStep Next(long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long writtenBytes = 0)
+    public GrowthStep Next(
+        long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long writtenBytes = 0, long headroomBytes = 0)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(sizeBytes);
-        var weighed = Weigh(bytesPerSecond, latency);
+        var weighed = Weigh(bytesPerSecond, latency, headroomBytes);
 
         // Saturating: a corrupt image may report having written at any offset, and its size must not wrap round to a small one.
         var wanted = Math.Max(Add(sizeBytes, weighed.ChunkBytes), writtenBytes > 0 ? Add(Add(writtenBytes, weighed.WatermarkBytes), ExtentBytes) : 0);
@@ -87,14 +102,14 @@ public sealed record GrowthPolicy(
     }
 
     /// <summary>Where the threshold goes for a volume that stays as large as it is; null at the maximum.</summary>
-    public long? ThresholdBytes(long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency) =>
-        Threshold(sizeBytes, maximumBytes, WatermarkBytes(bytesPerSecond, latency));
+    public long? ThresholdBytes(long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long headroomBytes = 0) =>
+        Threshold(sizeBytes, maximumBytes, Weigh(bytesPerSecond, latency, headroomBytes).WatermarkBytes);
 
     /// <summary>The free space at which is asked.</summary>
     public long WatermarkBytes(double bytesPerSecond, TimeSpan latency) => Weigh(bytesPerSecond, latency).WatermarkBytes;
 
     /// <summary>Watermark and chunk for what was measured, with every figure that they come from.</summary>
-    public GrowthArithmetic Weigh(double bytesPerSecond, TimeSpan latency)
+    public GrowthArithmetic Weigh(double bytesPerSecond, TimeSpan latency, long headroomBytes = 0)
     {
         var rate = Rate(bytesPerSecond);
         var seconds = Math.Clamp(latency.TotalSeconds, 0, LongestLatency.TotalSeconds);
@@ -102,7 +117,8 @@ public sealed record GrowthPolicy(
         var lasting = (long)Math.Min(rate * ChunkSpan.TotalSeconds, MaximumChunkBytes);
         var watermark = Math.Max(MinimumWatermarkBytes, awaited);
         return new GrowthArithmetic(
-            rate, TimeSpan.FromSeconds(seconds), LatencyFactor, awaited, MinimumWatermarkBytes, watermark, ChunkSpan, lasting, MinimumChunkBytes, MaximumChunkBytes,
+            rate, TimeSpan.FromSeconds(seconds), LatencyFactor, awaited, MinimumWatermarkBytes, Math.Max(watermark, headroomBytes),
+            ChunkSpan, lasting, MinimumChunkBytes, MaximumChunkBytes,
             CowSizes.RoundUp(Math.Max(Math.Max(MinimumChunkBytes, lasting), watermark), ExtentBytes));
     }
 

@@ -31,6 +31,10 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>Kept for running guests: whole extents, never more than the pool.</summary>
     public long ReserveBytes => Reserve(SizeBytes, Rules, ExtentBytes);
 
+    /// <summary>What can be allocated before the warning level or the reserve is reached.</summary>
+    public long SpareBytes =>
+        Math.Max(0, Math.Min((long)((Int128)SizeBytes * Rules.WarnPercent / 100) - AllocatedBytes, FreeBytes - ReserveBytes));
+
     /// <summary>The most that may be promised; null: no limit.</summary>
     public long? PromiseLimitBytes => Rules.OvercommitPercent is { } percent ? (long)((Int128)SizeBytes * percent / 100) : null;
 

@@ -13,4 +13,5 @@ namespace OvirtSpm.Monitor.Guests;
 public sealed record DiskState(
     VolumeKey Volume, string NodeName, DiskPhase Phase, bool PausedForSpace, bool Failed,
     long AllocatedBytes, long MaximumBytes, long HighestWrittenBytes, long? ThresholdBytes,
-    long Extends, TimeSpan? LastLatency, double BytesPerSecond, TimeSpan ExtendLatency, string Detail);
+    long Extends, TimeSpan? LastLatency, double BytesPerSecond, TimeSpan ExtendLatency, string Detail,
+    double SustainedBytesPerSecond = 0);

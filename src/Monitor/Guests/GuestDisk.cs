@@ -6,6 +6,7 @@ namespace OvirtSpm.Monitor.Guests;
 internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule policy, long implausibleBytes, TimeProvider clock)
 {
     private readonly WriteRate rate = new(clock);
+    private SustainedGrowth? sustained;
     private TimeSpan latency;
 
     public DiskWatch Watch { get; private set; } = new(volume, policy, implausibleBytes);
@@ -47,20 +48,26 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
 
     public DiskState Snapshot => new(volume, NodeName, Watch.Phase, Watch.Paused, Failed, Watch.AllocatedBytes, Watch.MaximumBytes,
         Watch.HighestBytes, Watch.ThresholdBytes, Extends, LastLatency, rate.BytesPerSecond, latency,
-        Trouble.Length > 0 ? Trouble : Watch.Detail);
+        Trouble.Length > 0 ? Trouble : Watch.Detail, Watch.SustainedBytesPerSecond);
 
     public IReadOnlyList<DiskEffect> Step(DiskInput input, long timestamp)
     {
         switch (input)
         {
+            case DiskInput.Attached attached:
+                sustained ??= new(attached.Sizes.AllocatedBytes, clock);
+                break;
             case DiskInput.ThresholdPassed passed:
-                rate.Observe(Math.Max(Watch.HighestBytes, passed.EndBytes), timestamp);
+                Observe(passed.EndBytes, timestamp);
                 break;
             case DiskInput.Polled polled:
-                rate.Observe(Math.Max(Watch.HighestBytes, polled.HighestBytes), timestamp);
+                Observe(polled.HighestBytes, timestamp);
                 break;
         }
-        var step = (Watch with { BytesPerSecond = rate.BytesPerSecond, ExtendLatency = latency }).Step(input);
+        var step = (Watch with
+        {
+            BytesPerSecond = rate.BytesPerSecond, SustainedBytesPerSecond = sustained?.BytesPerSecond ?? 0, ExtendLatency = latency,
+        }).Step(input);
         Watch = step.Next;
         ThresholdTouched |= input is DiskInput.ThresholdPassed or DiskInput.ThresholdSet
             || step.Effects.Any(effect => effect is DiskEffect.SetThreshold);
@@ -72,5 +79,11 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
         Extends++;
         LastLatency = took;
         latency = took > latency ? took : latency + (took - latency) / 8;
+    }
+
+    private void Observe(long highestBytes, long timestamp)
+    {
+        rate.Observe(Math.Max(Watch.HighestBytes, highestBytes), timestamp);
+        sustained?.Observe(Math.Max(Watch.HighestBytes, highestBytes), timestamp);
     }
 }

@@ -47,6 +47,9 @@ public sealed record DiskWatch
     public double BytesPerSecond { get; init; }
 
     /// <summary>Measured outside; only handed to the policy.</summary>
+    public double SustainedBytesPerSecond { get; init; }
+
+    /// <summary>Measured outside; only handed to the policy.</summary>
     public TimeSpan ExtendLatency { get; init; }
 
     /// <summary>A write that met the end would find space now.</summary>
@@ -187,7 +190,7 @@ public sealed record DiskWatch
     {
         if (!Attached)
             return new(this, []);
-        var decision = policy(new(AllocatedBytes, MaximumBytes, HighestBytes, BytesPerSecond, ExtendLatency));
+        var decision = policy(new(AllocatedBytes, MaximumBytes, HighestBytes, BytesPerSecond, ExtendLatency, SustainedBytesPerSecond));
         var wanted = decision.ThresholdBytes;
         var implausible = wanted is not null
             && HighestBytes - implausibleBytes > Math.Max(decision.TargetBytes, AllocatedBytes);

@@ -4,8 +4,10 @@ namespace OvirtSpm.Monitor.Watermark;
 /// <param name="HighestWrittenBytes">End of the highest write seen; a policy whose target does not cover it is simply asked again.</param>
 /// <param name="BytesPerSecond">Measured growth of the highest write, 0 when unknown.</param>
 /// <param name="ExtendLatency">Slowest of the recent extends, zero when unknown.</param>
+/// <param name="SustainedBytesPerSecond">See <see cref="SustainedGrowth"/>.</param>
 public readonly record struct GrowthInput(
-    long AllocatedBytes, long MaximumBytes, long HighestWrittenBytes, double BytesPerSecond, TimeSpan ExtendLatency);
+    long AllocatedBytes, long MaximumBytes, long HighestWrittenBytes, double BytesPerSecond, TimeSpan ExtendLatency,
+    double SustainedBytesPerSecond = 0);
 
 /// <summary>What a policy says about a volume of the given allocation.</summary>
 /// <param name="TargetBytes">Absolute size to ask for once the threshold is passed; the allocation itself when it cannot grow.</param>
