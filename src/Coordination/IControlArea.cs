@@ -64,6 +64,9 @@ interface IControlArea : IHostIds, IDisposable
     /// <summary>Takes over what a killed command of this machine left in the activation map of its host id.</summary>
     Task AdoptActivationsAsync(Membership membership) => Task.CompletedTask;
 
+    /// <summary>R37: the open term that the metadata names; null if there is none, or the metadata is lost.</summary>
+    Task<OpenTerm?> ReadOpenTermAsync() => Task.FromResult<OpenTerm?>(null);
+
     /// <summary>R19: the timeouts as they stand on the storage now.</summary>
     /// <returns>Null when they are lost there: nobody else can come with others.</returns>
     /// <exception cref="Refusal">They cannot be read.</exception>

@@ -33,6 +33,9 @@ sealed class PoolCounters
 
     public Action? OnTakeover { get; init; }
 
+    /// <summary>A fence agent was run: whether the host is fenced, and what happened.</summary>
+    public Action<bool, string>? OnFence { get; init; }
+
     /// <summary>Called after each commit and each scrub with the group, and the bytes allocated to guests so far.</summary>
     public Action<VolumeGroup, long>? OnGroup { get; init; }
 
@@ -68,6 +71,8 @@ sealed class PoolCounters
     public void Saw(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes));
 
     public void GaveToGuest(long bytes) => Interlocked.Add(ref guestBytes, bytes);
+
+    public void Fenced(bool succeeded, string what) => OnFence?.Invoke(succeeded, what);
 
     public void TookOver() => OnTakeover?.Invoke();
 }

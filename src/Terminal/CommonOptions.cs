@@ -35,6 +35,12 @@ static class CommonOptions
         Description = "with --domain: if the SPM appears dead, wait until it is proven dead and take over",
     };
 
+    public static Option<string> Takeover() => new Option<string>("--takeover")
+    {
+        Description = "proven (the default): a failed SPM is replaced once it is proven dead; quick: it is deposed after 3 s of silence, "
+            + "and one late metadata write is possible even with a watchdog",
+    }.AcceptOnlyFromAmong("quick", "proven");
+
     public static Option<bool> WaitForDead() => new("--wait")
     {
         Description = "if a host in the domain appears dead, wait until it is proven dead",

@@ -12,16 +12,17 @@ static class SpaceDescription
         ReserveMib = request.ReserveMib ?? now.ReserveMib,
         WarnPercent = request.WarnPercent ?? now.WarnPercent,
         RefusesShortPrefixes = request.RefusesShortPrefixes ?? now.RefusesShortPrefixes,
+        IsQuickTakeover = request.Takeover is null ? now.IsQuickTakeover : request.Takeover == "quick",
     };
 
     public static SpaceReply Describe(PoolSpace space, SpaceWatch? watch = null) => new(
         space.SizeBytes, space.FreeBytes, space.PromisedBytes, space.Rules.OvercommitPercent, space.PromiseLimitBytes, space.ReserveBytes, space.Rules.WarnPercent,
         watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
         watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
-        space.Rules.RefusesShortPrefixes ? true : null);
+        space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null);
 
     /// <exception cref="Refusal">A figure makes no sense.</exception>
-    public static void Check(SpaceRequest request)
+    public static void Check(SpaceRequest request, bool isOnLun = false)
     {
         void Between(long? value, long least, long most, string what)
         {
@@ -30,9 +31,15 @@ static class SpaceDescription
                 throw Refusal.Invalid($"{what} of {value} is out of range; use {least} to {most}.");
             }
         }
-        if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null, RefusesShortPrefixes: null })
+        if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null, RefusesShortPrefixes: null }
+            and { Takeover: null })
         {
-            throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn or --short-prefixes.");
+            throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn, --short-prefixes or --takeover.");
+        }
+        if (request.Takeover is not (null or "proven") && (request.Takeover != "quick" || !isOnLun))
+        {
+            throw request.Takeover == "quick" ? Refusal.Unsupported("quick takeover is available only for a domain on a LUN.")
+                : Refusal.Invalid($"'{request.Takeover}' is not a takeover mode; use quick or proven.");
         }
         Between(request.OvercommitPercent, 0, SpaceTags.MostOvercommitPercent, "an over-commit percentage");
         Between(request.ReservePercent, 0, SpaceTags.MostReservePercent, "a reserve percentage");

@@ -60,6 +60,8 @@ static class Operators
         VolumeChange.Squash asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange asked => $"volume {asked.GetType().Name.ToLowerInvariant()} {Name(alias ?? asked.Volume)}",
         ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",
+        SpaceRequest { Takeover: { } mode } => $"domain set: takeover {mode}",
+        FenceHostRequest { Force: true } asked => $"host fence {Name(asked.Host)}",
         SpaceRequest => "domain set: rules for space",
         GuardRequest { On: { } on } => $"domain guard {(on ? "on" : "off")}",
         AddDeviceRequest asked => $"domain add-device {Name(asked.Path)}",

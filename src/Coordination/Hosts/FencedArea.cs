@@ -16,6 +16,7 @@ sealed class FencedArea(ILeaseArea inner, PoolFence fence) : ILeaseArea
     /// <exception cref="Refusal">The term is over; nothing was written.</exception>
     public async ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data)
     {
+        fence.RefuseInterim();
         if (fence.Issue(() => inner.WriteAsync(offsetBytes, data)) is not { } writing)
         {
             throw Refusal.Unknown(

@@ -30,7 +30,7 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
     /// <exception cref="Refusal">Nobody is meant.</exception>
     public static async Task<IReadOnlyList<KnownHost>> FindAsync(Membership membership, string host, bool orUnused = false)
     {
-        // Until its first renewal, a node has read nothing about the pool's hosts.
+        // Until it has joined, a node has read nothing about the pool's hosts.
         var hasLooked = membership.Keeper?.Hosts.HighestUsed > 0;
         Refusal Unknown(string why) => hasLooked
             ? Refusal.NotFound($"{why}. 'spm host list' shows the hosts.")

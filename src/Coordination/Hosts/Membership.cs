@@ -35,6 +35,8 @@ sealed class Membership(
     /// <summary>The SPM's lease under this host id; null before the first join. One object for the life of the process, like the keeper.</summary>
     public ResourceLease? SpmLease { get; private set; }
 
+    public OpenTerms Terms => field ??= new OpenTerms(this);
+
     /// <summary>Should this host be SPM?</summary>
     public HostPreferences Wishes => wishes;
 

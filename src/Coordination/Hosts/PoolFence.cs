@@ -14,10 +14,17 @@ public sealed class PoolFence(
 {
     readonly Lock issuing = new();
     readonly Dictionary<long, long> inside = [];
+    Func<ValueTask<bool>>? isNewest;
     long entries;
     volatile string? closedBecause;
 
     public ulong Epoch { get; } = epoch;
+
+    /// <summary>R34: another host may depose this SPM at any time.</summary>
+    public bool IsOpen => isNewest is not null;
+
+    /// <summary>R37: the host id of a deposed SPM that may still write; null unless this term is interim.</summary>
+    public int? Deposed { get; set; }
 
     /// <summary>Why nothing may be written any more; null while the term lasts.</summary>
     public string? ClosedBecause => closedBecause;
@@ -41,7 +48,10 @@ public sealed class PoolFence(
         }
     }
 
-    public async ValueTask<string?> ConfirmAsync()
+    /// <summary>R25, R34: the term sector stands in for the lease, because a successor writes it before it reads the metadata.</summary>
+    public ValueTask<string?> ConfirmAsync() => IsOpen && closedBecause is null ? ConfirmTermAsync() : ConfirmLeaseAsync();
+
+    public async ValueTask<string?> ConfirmLeaseAsync()
     {
         if (closedBecause is { } closed)
         {
@@ -57,6 +67,37 @@ public sealed class PoolFence(
                 return "the SPM lease could not be reread; nothing was changed";
             default:
                 return null;
+        }
+    }
+
+    public async ValueTask<string?> ConfirmTermAsync()
+    {
+        try
+        {
+            if (isNewest is null || await isNewest())
+            {
+                return null;
+            }
+            Close("another host has deposed this one");
+            return closedBecause;
+        }
+        catch (IOException failed)
+        {
+            return $"the term sector could not be read: {failed.Message}";
+        }
+    }
+
+    /// <param name="namesThisTerm">Reads the term sector.</param>
+    public void Open(Func<ValueTask<bool>> namesThisTerm) => isNewest = namesThisTerm;
+
+    /// <summary>R37: an interim SPM changes nothing that its predecessor could still be changing.</summary>
+    /// <exception cref="Refusal">This term is interim.</exception>
+    public void RefuseInterim()
+    {
+        if (Deposed is { } host)
+        {
+            throw Refusal.NotLeader($"the SPM is interim until its predecessor, host id {host}, has stepped down or is proven dead. "
+                + "It only extends thin volumes and fences hosts; nothing was changed. Try again when 'spm status' no longer reports this.");
         }
     }
 

@@ -206,7 +206,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     async Task TakeAsync(Func<Task> activate, Guid disk, VolumeInfo top)
     {
         int? downWriter = null;
-        foreach (var (other, writes) in await host.Volumes.OtherUsersAsync(top.Uuid))
+        foreach (var (other, writes) in await host.Volumes.RivalsAsync(top.Uuid))
         {
             if (!await Peers.IsDownAsync(other))
             {

@@ -44,6 +44,9 @@ interface ILiveVolumes
     /// <summary>The other hosts that have a volume active, from the storage.</summary>
     Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume);
 
+    /// <summary>As <see cref="OtherUsersAsync"/>, for a host that is about to write: a silent writer is fenced first (R38).</summary>
+    Task<IReadOnlyList<(int Host, bool Writes)>> RivalsAsync(Guid volume) => OtherUsersAsync(volume);
+
     /// <summary>Does a program have this active volume open?</summary>
     Task<bool> IsOpenAsync(Guid volume);
 }

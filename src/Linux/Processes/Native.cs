@@ -7,7 +7,7 @@ namespace OvirtSpm.Linux.Processes;
 static partial class Native
 {
     public const long PidfdSendSignal = 424, PidfdOpen = 434;
-    public const int SIGKILL = 9, SIGTERM = 15;
+    public const int SIGKILL = 9, SIGTERM = 15, SIGSTOP = 19;
     public const nuint LOOP_CONFIGURE = 0x4C0A, LOOP_CLR_FD = 0x4C01, LOOP_CTL_GET_FREE = 0x4C82;
     public const int EPERM = 1, EACCES = 13, EBUSY = 16;
     public const int AT_FDCWD = -100, AT_SYMLINK_NOFOLLOW = 0x100;

@@ -18,6 +18,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
                 + $"That takes {membership.Timing.JoinFree.TotalSeconds:0} s, or longer if the id was not released. Try again then.",
                 Soon: true);
         }
+        var replaced = role.NextLeader;
         if (role.Leader is not { IsReadable: true, IsFree: false } seen)
         {
             return new LeaderRoute.Nobody(
@@ -39,7 +40,8 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         {
             null => new LeaderRoute.Nobody($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
             { Url: "" } => new LeaderRoute.Nobody($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
-            _ when address?.IsAnsweredHere(record.Url) != true => new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)),
+            _ when address?.IsAnsweredHere(record.Url) != true =>
+                new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
             // A node that was started here again under another host id has its former life's address.
             _ when IsThisMachine(record) => new LeaderRoute.Nobody(
                 $"the SPM was {KnownHost.Call(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),

@@ -74,7 +74,8 @@ sealed class NodeService : INodeService
             node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
             node.Volumes.Multipaths,
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
-            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath);
+            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
+            DeposedHostId: term?.Fence.Deposed);
     }
 
     public async Task<IReadOnlyList<HostReply>> HostsAsync()
@@ -83,7 +84,7 @@ sealed class NodeService : INodeService
         var own = node.Membership.Identity.HostId;
         return node.Membership.Keeper?.Hosts.Snapshot() is { Count: > 0 } table
             ? [.. table.Where(host => host.Generation > 0).Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
-            // Before its first renewal this host has watched nobody: it tells who stands on the LUN, and judges no one but itself.
+            // Before it has joined this host has watched nobody: it tells who stands on the LUN, and judges no one but itself.
             : [.. (await HostWatch.HeldAsync(Ground)).Where(holder => holder.IsBelieved).Select(holder => Describe(
                 holder.HostId, $"{holder.Lease!.Resource}", holder.Lease.OwnerGeneration, holder.HostId == own && node.Membership.IsValid ? HostState.Live : HostState.Unknown, TimeSpan.Zero))];
     }

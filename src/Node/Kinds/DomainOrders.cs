@@ -6,7 +6,10 @@ namespace OvirtSpm.Node.Kinds;
 /// <param name="Typed">The names of the options that the user specified; the others have their defaults.</param>
 sealed record NewDomain(
     Guid Uuid, string Description, int IoTimeoutSeconds, int WatchdogTimeoutSeconds, string ExtentSize, bool Wipe, bool Wait,
-    bool OneHost, string? Homes, IReadOnlySet<string> Typed);
+    bool OneHost, string? Homes, IReadOnlySet<string> Typed)
+{
+    public bool IsQuickTakeover { get; init; }
+}
 
 /// <summary>The options of <c>spm domain adopt</c>.</summary>
 /// <param name="HasWatchdogTimeout">The user specified it.</param>

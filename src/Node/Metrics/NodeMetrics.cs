@@ -73,6 +73,8 @@ public sealed class NodeMetrics : IDisposable
 
         Gauge("spm_lease_margin_seconds", "s", "Time until this node loses its host id unless it renews it; negative afterwards.", now => now.LeaseMarginSeconds);
         Gauge("spm_epoch", null, "Version of the SPM lease last seen.", now => now.Epoch);
+        Gauge("spm_interim", null, "1 while this node is the interim SPM, which only extends thin volumes and fences hosts.",
+            now => now.IsInterim ? 1 : 0);
         Gauge("spm_free_bytes", "By", "Unallocated bytes of the pool.", now => now.FreeBytes);
         Gauge("spm_size_bytes", "By", "Bytes of the pool usable for volumes.", now => now.SizeBytes);
         Gauge("spm_reserve_bytes", "By", "Bytes of the pool reserved for running guests.", now => now.ReserveBytes);

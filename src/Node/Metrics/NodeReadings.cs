@@ -17,6 +17,7 @@ namespace OvirtSpm.Node.Metrics;
 /// <param name="GuestsOnStorageError">Watched guests that stand because their storage failed.</param>
 /// <param name="PeersReached">Other hosts that this one reaches over the network; null while that is not known.</param>
 /// <param name="PeersUnreachable">Living hosts that this one does not reach; null while that is not known.</param>
+/// <param name="IsInterim">This node is SPM, but a deposed one may still write.</param>
 public sealed record NodeReadings(
     string Role,
     ulong Epoch,
@@ -33,7 +34,8 @@ public sealed record NodeReadings(
     IReadOnlyList<PathReading>? Devices = null,
     int GuestsOnStorageError = 0,
     int? PeersReached = null,
-    int? PeersUnreachable = null);
+    int? PeersUnreachable = null,
+    bool IsInterim = false);
 
 /// <summary>Paths to one device of the domain.</summary>
 public sealed record PathReading(string Device, int Usable, int Failed)

@@ -49,6 +49,7 @@ sealed class OfflineSpm : IAsyncDisposable
             {
                 throw Refusal.Unavailable($"cannot take over the pool: {unguarded}. Try again.");
             }
+            await AwaitDeposedAsync(fence, wait, stop);
             switch (await act(fence))
             {
                 case Led<T>.Done done:
@@ -83,6 +84,19 @@ sealed class OfflineSpm : IAsyncDisposable
         await Membership.LeaveAsync();
         ground.Dispose();
         renewing.Dispose();
+    }
+
+    /// <summary>R37: an offline command is never interim.</summary>
+    async Task AwaitDeposedAsync(PoolFence under, bool wait, CancellationToken stop)
+    {
+        await Membership.Terms.AnnounceAsync(under);
+        var open = await ground.ReadOpenTermAsync();
+        while (open is not null && await Membership.Terms.JudgeAsync(open) == DeposedOwner.MayWrite)
+        {
+            await (wait ? Task.Delay(TimeSpan.FromSeconds(1), ports.BootClock, stop) : throw Refusal.Conflict(
+                $"the former SPM, {Name(open.Host, open.Generation)}, was deposed and may still write. If that host is dead, "
+                + $"--wait continues after at most {ground.Timing.FailoverBound.TotalSeconds:0} s."));
+        }
     }
 
     /// <summary>Other offline verbs are waited for: each holds the pool for seconds. A node that is SPM is not: it answers with --url.</summary>

@@ -14,7 +14,7 @@ static class FormerTerm
     /// <param name="silent">Since that one was last seen to renew; null when that is not known.</param>
     /// <param name="heard">The last notice of a hand-over.</param>
     /// <returns>Null when there was none.</returns>
-    public static PoolEvent? Describe(LeaderView? before, string owner, TimeSpan? silent, HandOverNotice? heard)
+    public static PoolEvent? Describe(LeaderView? before, string owner, TimeSpan? silent, HandOverNotice? heard, bool isDeposed = false)
     {
         if (before is not { IsReadable: true, OwnerId: > 0, LeaseVersion: > EpochOfCreation })
         {
@@ -22,12 +22,14 @@ static class FormerTerm
         }
         var why = heard is { Why: { Length: > 0 } told } && heard.From == before.OwnerId && heard.Epoch == before.LeaseVersion ? $": {told}" : "";
         var how = before.IsFree ? $"released the role{why}"
+            : isDeposed ? "was deposed because it had stopped renewing its host id"
             : silent is { } time ? string.Create(CultureInfo.InvariantCulture,
                 $"stopped without releasing the role; it was last seen alive {time.TotalSeconds:0.0} s earlier")
             : "stopped without releasing the role";
         return PoolEvent.Of(EventKind.TookOver, $"{owner}, SPM with epoch {before.LeaseVersion}, {how}") with
         {
-            Epoch = before.LeaseVersion, Seconds = before.IsFree ? null : silent is { } last ? Math.Round(last.TotalSeconds, 1) : null,
+            Epoch = before.LeaseVersion, Seconds = before.IsFree || isDeposed ? null
+                : silent is { } last ? Math.Round(last.TotalSeconds, 1) : null,
         };
     }
 }

@@ -10,6 +10,12 @@ sealed record RolePace(TimeSpan IoTimeout)
     /// <summary>A follower looks at the lease: bounds how long a released one stays unused when no message tells of it.</summary>
     public TimeSpan Look { get; } = Clamp(IoTimeout / 5, TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2));
 
+    /// <summary>The longest pause between two looks at an SPM that renews every second.</summary>
+    public static readonly TimeSpan OpenLook = TimeSpan.FromSeconds(1);
+
+    /// <summary>Between a campaign that other hosts may have run, too, and the next look.</summary>
+    public static readonly TimeSpan AfterRace = TimeSpan.FromMilliseconds(200);
+
     /// <summary>A follower reads the records of hosts that hold an id. A new leader's are read at once.</summary>
     public TimeSpan Records { get; } = Clamp(IoTimeout, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
 

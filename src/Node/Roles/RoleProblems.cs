@@ -87,4 +87,7 @@ enum RoleProblem
 
     /// <summary>R32: messages do not reach the others.</summary>
     Network,
+
+    /// <summary>R36: a host keeps the SPM from being deposed.</summary>
+    QuickTakeover,
 }

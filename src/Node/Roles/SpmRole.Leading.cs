@@ -14,6 +14,9 @@ sealed partial class SpmRole
     HandOverOrder? order;
     bool steppedDown;
 
+    /// <summary>The term ended only so that another could begin.</summary>
+    bool isOutdated;
+
     /// <summary>R25: of the deadline, in which a term must end in order.</summary>
     TimeSpan Margin => membership.Ground.Timing.IoTimeout / 2;
 
@@ -88,8 +91,8 @@ sealed partial class SpmRole
         Role = RoleName.Leading;
         TellLook();
         pool.Begun();
-        log.Say($"SPM with epoch {epoch}{(begun.Seqno is { } seqno ? $", seqno {seqno}" : "")}");
-        NoteTerm(epoch);
+        log.Say($"{(begun.Fence.Deposed is null ? "" : "interim ")}SPM with epoch {epoch}{(begun.Seqno is { } seqno ? $", seqno {seqno}" : "")}");
+        NoteTerm(epoch, begun.Fence.Deposed is not null);
         problems.Clear();
         isolation.BeginTerm(Now, epoch);
         foreach (var note in begun.Notes)
@@ -100,6 +103,7 @@ sealed partial class SpmRole
         var writing = begun.RunAsync();
         using var ending = new CancellationTokenSource();
         _ = RecoverAsync(begun, ending.Token);
+        var outdated = begun.OutdatedAsync(ending.Token);
         var reasons = new StepDownReasons(Now, pace.Requests);
         var look = Task.CompletedTask;
         Departure? leaving = null;
@@ -120,6 +124,11 @@ sealed partial class SpmRole
                     leaving = await PrepareAsync(wanted, begun, writing, lost);
                     continue;
                 }
+                if (outdated.IsCompleted && await outdated is { } reason)
+                {
+                    (leaving, isOutdated) = (new Departure(new HandOverOrder(null, reason), null), true);
+                    break;
+                }
                 LookAround();
                 // R23: beside a stranger nobody would take the role, not even this host again.
                 if (isolation.WhyStepDown(Now) is { } cutOff && membership.Strangers().Count == 0)
@@ -130,7 +139,7 @@ sealed partial class SpmRole
                 }
                 if (look.IsCompleted && reasons.LookIsDue(Now))
                 {
-                    look = LookAsync(lease);
+                    look = LookAsLeaderAsync(lease, begun);
                 }
                 await PauseAsync(writing, lost, stop);
             }
@@ -158,10 +167,17 @@ sealed partial class SpmRole
             NoteSteppingDown(epoch, begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over");
             // A look of ours that is still out would be taken for the one after the release.
             await look;
+            await outdated;
         }
     }
 
-    void NoteTerm(ulong epoch)
+    async Task LookAsLeaderAsync(ResourceLease lease, ITerm begun)
+    {
+        var seen = await LookAsync(lease);
+        await (begun.Fence.IsOpen && seen.LeaseVersion == begun.Fence.Epoch ? RefreshRecordsAsync(seen, isOpen: true) : Task.CompletedTask);
+    }
+
+    void NoteTerm(ulong epoch, bool isInterim)
     {
         steppedDown = false;
         // What this life of the host did as SPM is told already.
@@ -169,12 +185,14 @@ sealed partial class SpmRole
         {
             var host = membership.Keeper?.Hosts.Find(seen.OwnerId);
             var silent = host is { } known && known.Generation == seen.Generation ? Now - known.Since : (TimeSpan?)null;
-            if (FormerTerm.Describe(seen, KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name), silent, heard) is { } before)
+            if (FormerTerm.Describe(seen, KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name), silent, heard, isInterim)
+                is { } before)
             {
                 History.Note(before);
             }
         }
-        History.Note(PoolEvent.Of(EventKind.Led, $"'{membership.Identity.Name}' is the SPM, epoch {epoch}") with { Epoch = epoch });
+        History.Note(PoolEvent.Of(EventKind.Led, $"'{membership.Identity.Name}' is the {(isInterim ? "interim " : "")}SPM, epoch {epoch}")
+            with { Epoch = epoch });
     }
 
     void NoteSteppingDown(ulong epoch, string why)

@@ -7,8 +7,8 @@ namespace OvirtSpm.Node.Roles;
 
 /// <summary>Follow, campaign, lead, hand over: one loop for as long as the host id is held.</summary>
 /// <remarks>
-/// The lease on the LUN is the only truth. A look at its leader costs two sectors; the owner's liveness comes from the table
-/// that every renewal fills. What hosts tell each other only makes them look earlier, or leave the lease to the one that is ready.
+/// The lease on the LUN is the only truth. A look costs two sectors of the lease and the owner's host id; its silence is timed in the
+/// table that every renewal fills. What hosts tell each other only makes them look earlier, or leave the lease to the one that is ready.
 /// </remarks>
 sealed partial class SpmRole(
     ITakeover pool, Membership membership, TimeProvider clock, ILogger log,
@@ -17,6 +17,7 @@ sealed partial class SpmRole(
     readonly RolePace pace = new(membership.Ground.Timing.IoTimeout);
     readonly RoleProblems problems = new(clock, log);
     readonly Isolation isolation = new();
+    readonly SpmWatch watch = new(membership, clock);
     (int, ulong) recordsReadFor;
     long recordsReadAt;
     (ulong Version, TimeSpan At)? couldSince;
@@ -26,6 +27,8 @@ sealed partial class SpmRole(
     volatile HandOverNotice? heard;
     volatile TaskCompletionSource poked = Signal();
     volatile TaskCompletionSource looked = Signal();
+    volatile TaskCompletionSource replaced = new();
+    ulong lastVersion;
 
     public RoleName Role { get; private set; } = RoleName.Joining;
 
@@ -37,6 +40,9 @@ sealed partial class SpmRole(
 
     /// <summary>Completes with the next look, or when this host begins to serve.</summary>
     public Task NextLook => looked.Task;
+
+    /// <summary>Completes when a look shows that the lease has been granted again.</summary>
+    public Task NextLeader => replaced.Task;
 
     /// <summary>What keeps this host from its role now.</summary>
     public IReadOnlyList<string> Problems => problems.Current;
@@ -65,24 +71,31 @@ sealed partial class SpmRole(
         while (!stop.IsCancellationRequested && !lost.IsCompleted)
         {
             Role = RoleName.Following;
+            var askedAt = Now;
             var seen = await LookAsync(lease);
-            await RefreshRecordsAsync(seen);
+            var condition = await watch.LookAsync(seen, askedAt);
+            await RefreshRecordsAsync(seen, watch.IsOpen);
             problems.Set(RoleProblem.Silence, Silence(seen));
             LookAround();
-            if (!ShouldCampaign(seen) || !Sleep.TryEnter())
+            if (lease.OwesResignation)
+            {
+                await ReleaseAsync(lease);
+            }
+            if (!ShouldCampaign(seen, condition) || !Sleep.TryEnter())
             {
                 if (seen is { IsReadable: true, IsFree: false } && seen.OwnerId == membership.Identity.HostId && seen.Generation == membership.Generation)
                 {
                     await ReleaseUnservedAsync(lease);
                 }
                 AskForRole(seen);
-                await PauseAsync(pace.Look, lost, stop);
+                await PauseAsync(watch.IsOpen ? Least(pace.Look, RolePace.OpenLook) : pace.Look, lost, stop);
                 continue;
             }
             var failed = false;
             try
             {
-                (minimumVersion, failed) = await CampaignAsync(lease, minimumVersion, lost, stop);
+                var depose = condition == SpmCondition.Suspected ? seen.LeaseVersion : 0;
+                (minimumVersion, failed) = await CampaignAsync(lease, minimumVersion, depose, lost, stop);
             }
             finally
             {
@@ -93,20 +106,23 @@ sealed partial class SpmRole(
                 // Given back already: whoever can serve does so meanwhile, and this host does not win every race for nothing.
                 await Task.WhenAny(lost, Pause.ForAsync(membership.Ground.Timing.IoTimeout, clock, stop));
             }
-            await PauseAsync(pace.Look, lost, stop);
+            // Whoever lost a ballot against another follower must learn the winner at once.
+            await PauseAsync(isOutdated ? TimeSpan.Zero : condition == SpmCondition.Stays ? pace.Look : RolePace.AfterRace, lost, stop);
+            isOutdated = false;
         }
         Role = RoleName.Joining;
     }
 
     /// <returns>As <see cref="LeadAsync"/>.</returns>
-    async Task<(ulong MinimumVersion, bool Failed)> CampaignAsync(ResourceLease lease, ulong minimumVersion, Task<LeaseLost> lost, CancellationToken stop)
+    async Task<(ulong MinimumVersion, bool Failed)> CampaignAsync(
+        ResourceLease lease, ulong minimumVersion, ulong depose, Task<LeaseLost> lost, CancellationToken stop)
     {
         Role = RoleName.Campaigning;
         former = leader;
         AcquireOutcome taken;
         try
         {
-            taken = await lease.AcquireAsync(new AcquireOptions(MinimumVersion: minimumVersion), stop);
+            taken = await lease.AcquireAsync(new AcquireOptions(MinimumVersion: minimumVersion, Depose: depose), stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -133,6 +149,11 @@ sealed partial class SpmRole(
     {
         var seen = await lease.PeekAsync();
         leader = seen;
+        if (seen.IsReadable && seen.LeaseVersion != lastVersion)
+        {
+            lastVersion = seen.LeaseVersion;
+            Interlocked.Exchange(ref replaced, new()).TrySetResult();
+        }
         TellLook();
         return seen;
     }
@@ -151,7 +172,7 @@ sealed partial class SpmRole(
     }
 
     /// <summary>Records change when a host joins; a new leader's is wanted at once.</summary>
-    async Task RefreshRecordsAsync(LeaderView seen)
+    async Task RefreshRecordsAsync(LeaderView seen, bool isOpen)
     {
         if (recordsReadFor == (seen.OwnerId, seen.Generation) && clock.GetElapsedTime(recordsReadAt) < pace.Records)
         {
@@ -160,6 +181,7 @@ sealed partial class SpmRole(
         try
         {
             await membership.RefreshRecordsInUseAsync(seen.OwnerId);
+            await ReportObstacleAsync(isOpen, seen.OwnerId);
         }
         catch (IOException failed)
         {
@@ -171,6 +193,11 @@ sealed partial class SpmRole(
         (recordsReadFor, recordsReadAt) = ((seen.OwnerId, seen.Generation), clock.GetTimestamp());
     }
 
+    /// <summary>R36.</summary>
+    async Task ReportObstacleAsync(bool isOpen, int spm) => problems.Set(RoleProblem.QuickTakeover,
+        isOpen && await membership.Terms.FindObstacleAsync(spm, afresh: false) is { } obstacle
+            ? $"quick takeover is suspended, because {obstacle}: a failed SPM is replaced only when it is proven dead" : null);
+
     /// <summary>A renewal comes every 2 T + 0.5 s, and is seen as much later.</summary>
     string? Silence(LeaderView seen) =>
         seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId && membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner
@@ -180,9 +207,9 @@ sealed partial class SpmRole(
             + "its last renewal"
         : null;
 
-    bool ShouldCampaign(LeaderView seen)
+    bool ShouldCampaign(LeaderView seen, SpmCondition condition)
     {
-        if (!CouldCampaign(seen))
+        if (!CouldCampaign(seen, condition))
         {
             couldSince = null;
             return false;
@@ -194,11 +221,12 @@ sealed partial class SpmRole(
         var wishes = isolation.IsUntaken(seen.LeaseVersion) ? membership.Wishes with { Maintenance = false } : membership.Wishes;
         var wait = ElectionDelay.Wait(
             membership.Identity.HostId, seen.LeaseVersion, heard, wishes, pace.Deference,
-            succession?.Candidates() is [var best, ..] ? best.Preference : 0, health?.Illness is not null || isolation.IsCutOff);
+            succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId)?.Preference ?? 0,
+            health?.Illness is not null || isolation.IsCutOff);
         return wait is { } time && Now - couldSince.Value.At >= time;
     }
 
-    bool CouldCampaign(LeaderView seen)
+    bool CouldCampaign(LeaderView seen, SpmCondition condition)
     {
         // R23: an SPM of another kind may be at work; it does not know our epochs.
         WhyNotElected = !seen.IsReadable ? $"the SPM lease cannot be read: {seen.IoError ?? seen.Error.Explain()}"
@@ -210,15 +238,14 @@ sealed partial class SpmRole(
         {
             return false;
         }
-        if (seen.IsFree || seen.OwnerId == membership.Identity.HostId)
+        if (seen.IsFree || seen.OwnerId == membership.Identity.HostId || condition != SpmCondition.Stays)
         {
             return true;
         }
         // The table learns of a silence only with our next renewal, up to 2 T + 0.5 s after it has lasted long enough. Whoever may be dead
         // by now is therefore judged by the acquisition, which reads the owner's sector itself and takes nothing from a living one.
         return membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner
-            && (owner.State is HostState.Dead or HostState.Free || owner.Generation != seen.Generation
-                || clock.GetElapsedTime(0) - owner.Since > membership.Ground.Timing.HostDead);
+            && (owner.State is HostState.Dead || Now - owner.Since > membership.Ground.Timing.HostDead);
     }
 
     async Task PauseAsync(TimeSpan pause, Task<LeaseLost> lost, CancellationToken stop)

@@ -65,6 +65,10 @@ sealed class NodeOptions
     /// <summary>R21: <c>none</c> (unsafe), <c>wdmd</c>, or the path of a watchdog device such as <c>/dev/watchdog</c>.</summary>
     public string Watchdog { get; set; } = "none";
 
+    /// <summary>R39.</summary>
+    [Description("directory with one file of fence agent options for each host")]
+    public string FenceDirectory { get; set; } = Linux.Processes.FenceAgents.Usual;
+
     /// <summary>R26: <c>logind</c> or <c>none</c>; when not given, logind wherever it may be.</summary>
     public string? Sleep { get; set; }
 

@@ -18,6 +18,8 @@ static class ThisHost
     public static IHooks Hooks(Action<string>? warn = null) =>
         new HookFolder(warn ?? (text => Console.Error.WriteLine($"spm: warning: {text}")), BootClock);
 
+    public static FenceAgents FenceAgents(string folder) => new(folder, BootClock);
+
     /// <summary>What other hosts may know this one by: of every interface that is up, without loopback and what counts on one cable only.</summary>
     public static IEnumerable<IPAddress> Addresses() => NetworkInterface.GetAllNetworkInterfaces().Where(one => one.OperationalStatus == OperationalStatus.Up)
         .SelectMany(one => one.GetIPProperties().UnicastAddresses).Select(one => one.Address).Where(address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal && address.GetAddressBytes() is not [169, 254, _, _]);

@@ -12,15 +12,16 @@ static class DoctorVerb
     {
         var config = new Option<string?>("--config") { Description = "the node's configuration file; /etc/spm/node.json by default" };
         var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
-        var command = new Command("doctor", "Check this host's settings, LUN, paths, watchdog, lvm2 and clock, and the other hosts, and "
-            + "suggest fixes. Writes nothing.") { config, url, json };
+        var command = new Command("doctor", "Check this host's settings, LUN, paths, watchdog, fence agents, lvm2 and clock, and the other "
+            + "hosts, and suggest fixes. Writes nothing.") { config, url, json };
         command.SetAction(async parsed =>
         {
             var findings = new List<Finding>();
             await using var node = CommonOptions.NodeAt(parsed, url, Patience);
             try
             {
-                findings.AddRange(await MachineCheck.RunAsync(NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find));
+                var options = NodeSettings.Read(parsed, parsed.GetValue(config));
+                findings.AddRange([.. await MachineCheck.RunAsync(options, StorageKinds.Find), .. await FenceCheck.RunAsync(options, node)]);
             }
             catch (Refusal wrong)
             {

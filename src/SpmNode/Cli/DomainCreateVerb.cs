@@ -31,6 +31,7 @@ static class DomainCreateVerb
         Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe); a file domain needs none",
         DefaultValueFactory = _ => 60,
     };
+    static readonly Option<string> takeover = CommonOptions.Takeover();
     static readonly Option<string> extent = new("--extent-size")
     {
         Description = "volumes grow in steps of this size; oVirt supports only 128M",
@@ -59,7 +60,7 @@ static class DomainCreateVerb
     {
         var command = new Command("create", "Create a storage domain on an empty LUN of at least 10 GiB, or in a directory.")
         {
-            domain, kind, oneHost, others, ioTimeout, watchdog, extent, description, wipe, wait, uuid, sectorSize, homes, json,
+            domain, kind, oneHost, others, ioTimeout, watchdog, takeover, extent, description, wipe, wait, uuid, sectorSize, homes, json,
         };
         command.SetAction(async parsed =>
         {
@@ -68,7 +69,14 @@ static class DomainCreateVerb
                 parsed.GetValue(uuid) ?? Guid.NewGuid(), parsed.GetValue(description)!, parsed.GetValue(ioTimeout),
                 parsed.GetValue(watchdog), parsed.GetValue(extent)!, parsed.GetValue(wipe), parsed.GetValue(wait),
                 parsed.GetValue(oneHost), parsed.GetValue(homes),
-                command.Options.Where(option => parsed.GetResult(option) is { Implicit: false }).Select(option => option.Name).ToHashSet());
+                command.Options.Where(option => parsed.GetResult(option) is { Implicit: false }).Select(option => option.Name).ToHashSet())
+            {
+                IsQuickTakeover = parsed.GetValue(takeover) == "quick",
+            };
+            if (wanted.IsQuickTakeover && parsed.GetValue(kind) != "block")
+            {
+                throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
+            }
             DomainVerbs.Print(parsed, await StorageKinds.All.Single(one => one.Name == parsed.GetValue(kind)).CreateAsync(address, wanted));
         });
         return command;

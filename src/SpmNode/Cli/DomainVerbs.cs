@@ -129,7 +129,8 @@ static class DomainVerbs
             ["space", $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}{(isFile ? "" : $", extents of {SizeText.Format(reply.ExtentSizeBytes)}")}"],
             .. SpaceVerb.Rows(reply.Space).Skip(1),
             ["timeouts", $"T = {reply.IoTimeoutSeconds} s, W = {reply.WatchdogTimeoutSeconds} s"],
-            ["failover", $"at most {reply.FailoverBoundSeconds:0.#} s after an SPM crash"],
+            ["failover", $"at most {reply.FailoverBoundSeconds:0.#} s after an SPM crash"
+                + (reply.Space.Takeover is null ? "" : "; extends resume earlier")],
             .. (reply.Devices ?? []).Select(device => new[] { "device",
                 $"{device.Path}, {SizeText.Format(device.Bytes)}{(device.Seen ? "" : ", not visible on this host")}" }),
             .. (reply.Larger ?? []).Select(device => new[] { "resize",

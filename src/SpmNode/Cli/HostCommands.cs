@@ -11,7 +11,10 @@ static class HostCommands
     static readonly Argument<string> host = new("HOST") { Description = "name or host id" };
 
     public static Command Create() => new("host",
-        "Hosts of the pool") { List(), HandOver(), Prefer(), Maintenance(), ConfirmDead(), Rekey(), StorageKinds.Command("host setup") };
+        "Hosts of the pool")
+    {
+        List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Rekey(), StorageKinds.Command("host setup"),
+    };
 
     static Command List()
     {
@@ -75,6 +78,33 @@ static class HostCommands
             + "SPM. Persists across restarts.") { host, state, url, json };
         command.SetAction(parsed => WishAsync(parsed, new HostWishesRequest(null, parsed.GetValue(state) == "on")));
         return command;
+    }
+
+    static Command Fence()
+    {
+        var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
+        var command = new Command("fence", "Power a host off through its fence agent, release its volumes, and power it on again.")
+            { host, yes, url, json };
+        command.SetAction(async parsed =>
+        {
+            var which = parsed.GetValue(host)!;
+            if (!parsed.GetValue(yes) && !Confirms($"Power off host {which}, with all its guests? [y/N] "))
+            {
+                throw Refusal.Invalid($"host {which} was not fenced. Confirm with --yes.");
+            }
+            // The agent runs three times, and a living host is watched for 3 T afterwards.
+            await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(5));
+            var reply = await node.AskAsync(new FenceHostRequest(Force: true) { Host = which });
+            Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) was fenced: {reply.Volumes} "
+                + $"{(reply.Volumes == 1 ? "volume" : "volumes")} released{(reply.Problem is { } why ? $". It is still off: {why}" : "")}");
+        });
+        return command;
+
+        static bool Confirms(string question)
+        {
+            Console.Error.Write(Console.IsInputRedirected ? "" : question);
+            return !Console.IsInputRedirected && Console.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
+        }
     }
 
     static Command ConfirmDead()

@@ -46,7 +46,10 @@ static class NodeCommands
                 ]);
                 return;
             }
-            var known = status.Space ?? await ReadSpaceAsync(node);
+            var domain = status.Space is null ? await ReadDomainAsync(node) : null;
+            var known = status.Space ?? domain?.Space;
+            var interim = (status.DeposedHostId ?? domain?.DeposedHostId) is { } deposed
+                ? $", interim until host id {deposed} has stepped down or is proven dead" : "";
             Output.WriteTable(["", ""],
             [
                 ["domain", status.Domain],
@@ -54,7 +57,8 @@ static class NodeCommands
                 .. status.Url is { } own ? [["address", own + (status.OwnHostOnly ? " (for this host only)" : "")]] : Array.Empty<string[]>(),
                 ["role", Role(status.Role) + (status.Epoch is { } epoch ? $", epoch {epoch}" : "")],
                 ["lease margin", $"{status.LeaseMarginSeconds:0.0} s"],
-                ["SPM", status.LeaderId is { } leader ? $"{status.LeaderName ?? "?"} (host id {leader}) {status.LeaderUrl}{Silence(status)}" : "none at the moment"],
+                ["SPM", status.LeaderId is { } leader ? $"{status.LeaderName ?? "?"} (host id {leader}) {status.LeaderUrl}{Silence(status)}{interim}"
+                    : "none at the moment"],
                 .. known is { } space ? SpaceVerb.Rows(space)
                     : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : "unknown: the storage is not responding"]],
                 ["timeouts", $"T = {status.IoTimeoutSeconds:0} s, W = {status.WatchdogTimeoutSeconds:0} s: failover at most {status.FailoverBoundSeconds:0.#} s"],
@@ -72,11 +76,11 @@ static class NodeCommands
     }
 
     /// <summary>Only the SPM has the figures in memory. Another node reads the storage, which must not hold the status up.</summary>
-    static async Task<SpaceReply?> ReadSpaceAsync(NodeClient node)
+    static async Task<DomainReply?> ReadDomainAsync(NodeClient node)
     {
         try
         {
-            return (await node.AskAsync(new GetDomainRequest()).WaitAsync(TimeSpan.FromSeconds(2))).Space;
+            return await node.AskAsync(new GetDomainRequest()).WaitAsync(TimeSpan.FromSeconds(2));
         }
         catch (Exception unread) when (unread is Refusal or TimeoutException)
         {

@@ -23,9 +23,10 @@ static class SpaceVerb
         {
             Description = "allow or refuse: whether destructive commands accept a UUID prefix shorter than 8 characters",
         }.AcceptOnlyFromAmong("allow", "refuse");
-        var command = new Command("set", "Set the pool's policies for space and UUID prefixes.")
+        var takeover = CommonOptions.Takeover();
+        var command = new Command("set", "Set the pool's policies for space, UUID prefixes and takeover.")
         {
-            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes,
+            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover,
         };
         command.SetAction(async parsed =>
         {
@@ -33,9 +34,14 @@ static class SpaceVerb
             var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn)) with
             {
                 RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
+                Takeover = parsed.GetValue(takeover),
             };
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
             var space = await pool.AskAsync(request);
+            if (request.Takeover == "quick" && space.Takeover is null)
+            {
+                throw Refusal.Unsupported("the SPM runs an earlier release, which has no quick takeover. Upgrade all hosts first.");
+            }
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(space);
@@ -71,6 +77,7 @@ static class SpaceVerb
         ["reserve", space.ReserveBytes == 0 ? "none"
             : $"the last {SizeText.Format(space.ReserveBytes)} are reserved for running guests; 'spm volume extend' can use half of that"],
         .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by destructive commands"]] : [],
+        .. space.Takeover is { } mode ? (string[][])[["takeover", $"{mode}: a silent SPM is deposed within seconds"]] : [],
         .. space.SecondsToFull is { } seconds && space.BytesPerSecond is { } rate
             ? (string[][])[["rate", $"{SizeText.Format((long)rate)}/s over the last few minutes: full in about "
                 + $"{TimeSpan.FromSeconds(seconds).TotalHours:0.#} h"]] : [],

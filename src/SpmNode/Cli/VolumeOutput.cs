@@ -9,9 +9,11 @@ static partial class VolumeOutput
     [
         ["watermark", $"{Exactly(growth.WatermarkBytes)} = max({growth.Factor} × {SizeText.Format((long)growth.BytesPerSecond)}/s × "
             + $"{growth.LatencySeconds * 1000:0.#} ms = {SizeText.Format(growth.AwaitedBytes)}, "
+            + (growth.HeadroomBytes > 0 ? $"headroom {SizeText.Format(growth.HeadroomBytes)}, " : "")
             + $"at least {SizeText.Format(growth.MinimumWatermarkBytes)})"],
         ["chunk", $"{Exactly(growth.ChunkBytes)} = max({SizeText.Format((long)growth.BytesPerSecond)}/s × {growth.SpanSeconds:0.#} s = "
-            + $"{SizeText.Format(growth.LastingBytes)}, at least {SizeText.Format(growth.MinimumChunkBytes)}, the watermark), "
+            + $"{SizeText.Format(growth.LastingBytes)}, at least {SizeText.Format(growth.MinimumChunkBytes)}, the watermark"
+            + (growth.HeadroomBytes > 0 ? " without headroom), " : "), ")
             + $"at most {SizeText.Format(growth.MaximumChunkBytes)}, whole extents"],
         ["", growth.Source],
     ];

@@ -44,7 +44,7 @@ sealed class BlockKind : IStorageKind
             wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds, wanted.WatchdogTimeoutSeconds, Sizes.Parse(wanted.ExtentSize),
             wanted.Wipe, wanted.Wait)
         {
-            Others = [.. (address.Devices ?? []).Select(LunAccess.PathOf)],
+            Others = [.. (address.Devices ?? []).Select(LunAccess.PathOf)], IsQuickTakeover = wanted.IsQuickTakeover,
         };
         using var device = LunAccess.OpenLun(where, readOnly: false, address.SectorSize, devices: options.Others);
         var made = await LunAccess.Creator(device).CreateAsync(options);

@@ -34,6 +34,7 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (EventsRequest asked) => asked.Choose(await (events ??= new EventView(new EventArea(await pool()))).ReadAsync()))
         .On(async (GarbageRequest _) => new GarbageReply([.. (await FileGarbage.FindAsync((await pool()).Storage)).Select(found => found.Describe())]))
         .On(Task<GuardReply> (GuardRequest _) => throw Unsupported.Guard)
+        .On(Task<FenceHostReply> (FenceHostRequest _) => throw Unsupported.Fence)
         .On(Task<AddDeviceReply> (AddDeviceRequest _) => throw Unsupported.Device);
 
     static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
@@ -82,6 +83,9 @@ static class Unsupported
 {
     public static Refusal Guard => Refusal.Unsupported(
         "a file domain has no volume group that lvm2 could change, so there is nothing to guard.");
+
+    public static Refusal Fence => Refusal.Unsupported(
+        "a file domain needs no fencing: the server revokes a dead host's locks, and its disks can then be used elsewhere.");
 
     public static Refusal Device => Refusal.Unsupported(
         "a file domain has no devices of its own: enlarge the file system instead (on the server, for a network file system).");

@@ -16,5 +16,8 @@ interface ITerm
     /// <summary>Changes the pool until the fence closes, or until no more is accepted and all that was is done.</summary>
     Task RunAsync();
 
+    /// <returns>Why a new term should replace this one, as soon as it should; null if there will be no reason.</returns>
+    Task<string?> OutdatedAsync(CancellationToken ended) => Task.FromResult<string?>(null);
+
     void StopAccepting();
 }

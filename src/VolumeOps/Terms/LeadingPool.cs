@@ -13,6 +13,10 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     readonly AliasClaims aliases = new();
     Parts parts = null!;
 
+    Parts Full => UnlessInterim(parts);
+
+    RequestDeduplicator Changes => UnlessInterim(Requests);
+
     /// <summary>The types of the requests that it answers.</summary>
     public IEnumerable<Type> Answered => parts.Handlers.Answered;
 
@@ -30,23 +34,24 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
-        await parts.Drift.BeforeAsync(request);
+        await (request is ExtendVolumeRequest or FenceHostRequest or { OnlyReads: true } ? parts : Full).Drift.BeforeAsync(request);
         return await parts.Handlers.AnswerAsync(request, progress, stop);
     }
 
-    public Task SetAuthorityAsync(byte[] certificate, string? replaces) => grants.SetAuthorityAsync(certificate, replaces);
+    public Task SetAuthorityAsync(byte[] certificate, string? replaces) => UnlessInterim(grants).SetAuthorityAsync(certificate, replaces);
 
-    public Task RecoverAsync(CancellationToken stop) => Task.WhenAll(parts.Recovery.RunAsync(stop), parts.Live.RecoverAsync(stop));
+    public Task RecoverAsync(CancellationToken stop) =>
+        fence.Deposed is not null ? Task.CompletedTask : Task.WhenAll(parts.Recovery.RunAsync(stop), parts.Live.RecoverAsync(stop));
 
     public async Task RecoverOnceAsync()
     {
-        await parts.Recovery.RunOnceAsync();
+        await Full.Recovery.RunOnceAsync();
         await parts.Live.RecoverOnceAsync();
     }
 
     public TaskReply? Recall(RequestId id) => TaskRecall.Find(journal, id, Known);
 
-    public IMoveSource Leaving(RequestId? id = null) => Source(id);
+    public IMoveSource Leaving(RequestId? id = null) => UnlessInterim(Source(id));
 
     /// <summary>This pool as the destination of a move.</summary>
     public abstract MoveTarget Arriving(RequestId? id = null);
@@ -54,11 +59,11 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public bool Has(DepartureRequest request) => Source(null).Has(request);
 
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
-        Requests.AskAsync(
+        Changes.AskAsync(
             id, OperationKind.Remove, known => Source(known).LeaveAsync(request.Volume, departure, Describe, stop), MoveSource.LeftBefore);
 
     public Task<VolumeReply> ReceiveVolumeAsync(
-        IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Requests.AskAsync(
+        IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Changes.AskAsync(
         id, OperationKind.Create,
         async known => Describe(await new VolumeMove(source, Arriving(known)).RunAsync(reference, progress, stop)),
         CreatedBefore);
@@ -70,10 +75,10 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         CreateOnceAsync(request, new ImageOrigin.Sent(upload), progress, stop);
 
     public Task<VolumeReply> DownloadVolumeAsync(string reference, Download download, CancellationToken stop) =>
-        parts.Export.DownloadAsync(reference, download, Describe, stop);
+        Full.Export.DownloadAsync(reference, download, Describe, stop);
 
     public Task ExportVolumeAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
-        parts.Export.ExportAsync(reference, path, format, progress, stop);
+        Full.Export.ExportAsync(reference, path, format, progress, stop);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
@@ -111,11 +116,18 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     protected abstract Task<VolumeInfo> CreateAsync(
         CreateVolumeRequest request, RequestId? id, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop);
 
+    /// <summary>R37: everything except extends and fencing passes through here.</summary>
+    T UnlessInterim<T>(T means)
+    {
+        fence.RefuseInterim();
+        return means;
+    }
+
     VolumeReply? Known(Guid volume) => Find(volume) is { } there ? Describe(there) : null;
 
     Task<VolumeReply> CreateOnceAsync(
         CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
-        Requests.AskAsync(
+        Changes.AskAsync(
             request.Request, OperationKind.Create,
             async id => Introduce(await aliases.CreateAsync(
                 request, uuid => Task.FromResult(Find(uuid) is { Tags.Initializing: false }),

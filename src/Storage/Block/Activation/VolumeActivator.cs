@@ -154,7 +154,8 @@ sealed partial class VolumeActivator(
             // R10: keeps others away like a writer's entry. But a node that is killed before it has looked at their maps was never entitled
             // to write, and must not be when it starts again and cannot read one of them.
             await maps.SetAsync(slot, readOnly ? ActivationMode.ReadOnly : ActivationMode.Working, generation);
-            var others = (await maps.ReadAllAsync()).OtherWriters(slot, membership.Identity.HostId);
+            var others = (await maps.ReadAllAsync(table => readOnly ? [] : table.OtherWriters(slot, maps.HostId)))
+                .OtherWriters(slot, maps.HostId);
             if (others.Where(other => other.Use == SlotUse.Working).ToList() is [var worker, ..])
             {
                 throw Refusal.Conflict($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when that is done.");
@@ -223,6 +224,8 @@ sealed partial class VolumeActivator(
         {
             // Nobody waits for this read: a node whose storage does not answer must still be able to end.
             own = await maps.ReadOwnAsync();
+            await domain.ReadMetadataAsync();
+            own = maps.IsFenced(domain.Latest) ? own.Without(membership.Identity.BootId) : own;
         }
         catch (IOException failed)
         {
@@ -247,7 +250,8 @@ sealed partial class VolumeActivator(
         foreach (var there in unmarked.Where(there => !there.Export.IsClosed))
         {
             log.Fail(
-                $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead; it is no longer served");
+                $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead or fenced; "
+                + "it is no longer served");
         }
         // All exports before anything that waits: each of them may write into what is somebody else's until it is closed. The guests get
         // an error at once instead of waiting for a server that does not come back.
@@ -302,6 +306,7 @@ sealed partial class VolumeActivator(
         DataRoute route = DataRoute.Default)
     {
         var group = view.Group;
+        maps.RefuseFenced(group);
         var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
         var mayTurn = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);

@@ -39,13 +39,14 @@ static class InitVerbs
             Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe)",
             DefaultValueFactory = _ => 60,
         };
+        var takeover = CommonOptions.Takeover();
         var command = new Command("init", "Create a pool with this machine as its first host. Shows the plan and prompts for confirmation.")
         {
-            lun, name, address, watchdog, ioTimeout, watchdogTimeout, config, sectorSize, yes, json,
+            lun, name, address, watchdog, ioTimeout, watchdogTimeout, takeover, config, sectorSize, yes, json,
         };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
             Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout),
-                WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout) })));
+                WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout), IsQuickTakeover = parsed.GetValue(takeover) == "quick" })));
         return command;
     }
 

@@ -61,11 +61,48 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    public async Task<ActivationTable> ReadAllAsync() => last = await ReadAllAsync(domain, last);
+    /// <summary>R38: has a silent host fenced, and says whether it is.</summary>
+    public Func<int, Task<bool>> TryFence { get; init; } = _ => Task.FromResult(false);
+
+    /// <summary>R40: the metadata says that this boot is over, so other hosts disregard its entries.</summary>
+    public bool IsFenced(VolumeGroup group) => group.Tags.Contains(new FencedBoot(hostId, self.BootId).Tag);
+
+    /// <exception cref="Refusal">See <see cref="IsFenced"/>.</exception>
+    public void RefuseFenced(VolumeGroup group)
+    {
+        if (IsFenced(group))
+        {
+            throw Refusal.Conflict("this host was fenced although it has kept running, so it cannot use volumes. "
+                + "Correct its fence agent on the other hosts, and reboot it.");
+        }
+    }
+
+    public async Task<ActivationTable> ReadAllAsync() =>
+        (last = await ReadStoredAsync(domain, last)).Without(FencedBoot.In(domain.Latest.Tags));
+
+    /// <summary>As <see cref="ReadAllAsync()"/>, after silent hosts that are in the caller's way have been fenced.</summary>
+    public async Task<ActivationTable> ReadAllAsync(Func<ActivationTable, IEnumerable<SlotUser>> inTheWay)
+    {
+        var (table, isFreed) = (await ReadAllAsync(), false);
+        var others = inTheWay(table).Where(user => user.Host != hostId && user.Use != SlotUse.Unreadable);
+        foreach (var host in others.Select(user => user.Host).Distinct())
+        {
+            isFreed |= await TryFence(host);
+        }
+        if (!isFreed)
+        {
+            return table;
+        }
+        await domain.ReadMetadataAsync();
+        return await ReadAllAsync();
+    }
 
     /// <summary>For whoever writes none of them.</summary>
+    public static async Task<ActivationTable> ReadAllAsync(PoolDomain domain) =>
+        (await ReadStoredAsync(domain, null)).Without(FencedBoot.In(domain.Latest.Tags));
+
     /// <param name="last">An earlier table of the same pool.</param>
-    public static async Task<ActivationTable> ReadAllAsync(IControlArea domain, ActivationTable? last = null)
+    static async Task<ActivationTable> ReadStoredAsync(IControlArea domain, ActivationTable? last)
     {
         // A quarter of a mebibyte for every activation and removal: lent, and parsed only where it changed.
         var buffer = ArrayPool<byte>.Shared.Rent(domain.Layout.ActivationMapBytes);
@@ -117,6 +154,10 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 
     async Task SetInsideAsync(int slot, ActivationMode mode, ulong generation)
     {
+        if (mode != ActivationMode.Inactive)
+        {
+            RefuseFenced(domain.Latest);
+        }
         var own = await ReadOwnAsync();
         switch (own.Set(slot, mode, self, generation))
         {

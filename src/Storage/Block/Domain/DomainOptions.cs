@@ -15,4 +15,9 @@ sealed record DomainOptions(
 {
     /// <summary>Paths of the devices behind the first one.</summary>
     public IReadOnlyList<string> Others { get; init; } = [];
+
+    public bool IsQuickTakeover { get; init; }
+
+    /// <summary>Smaller only in the simulation, so that the ring wraps.</summary>
+    public long MetadataAreaBytes { get; init; } = DomainLimits.MetadataAreaBytes;
 }

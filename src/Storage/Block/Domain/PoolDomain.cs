@@ -80,6 +80,9 @@ sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
             : throw Refusal.Damaged($"{Lun.Path}: tag {where} of {group.Name} is malformed or appears twice, so the pool's timeouts are not known.");
     }
 
+    public async Task<OpenTerm?> ReadOpenTermAsync() =>
+        (await ReadMetadataAsync()).Group is { } group ? TermTags.Parse(group.Tags, group.Epoch).Open : null;
+
     public void Dispose() => Lun.Dispose();
 
     long PlaceOf(int hostId) => IdsOffset + ((long)(hostId - 1) * SectorSize);

@@ -14,13 +14,16 @@ sealed class VolumeGroupHost(
     PoolDomain domain, Membership membership, ActivationMaps maps, VolumeActivator activator, GuestService guests, VolumeGrowth growth, IVolumeImager imager,
     TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
 {
-    readonly VolumeGroupTakeover takeover = new(domain, clock, membership.Identity.Name, counters);
+    readonly VolumeGroupTakeover takeover = new(domain, clock, membership.Identity.Name, counters, membership.Terms);
 
     /// <summary>What people and programs activate: a volume with everything below it.</summary>
     public ChainActivator Chains { get; } = new(domain, activator, clock) { GuestsWith = guests.NamesWith };
 
     /// <summary>Null where nobody looks after the paths to the storage.</summary>
     public PathWatch? Paths { get; init; }
+
+    /// <summary>Null where no host can be fenced.</summary>
+    public IHostFence? Power { get; init; }
 
     public IReadOnlyList<MultipathReply>? Multipaths => Paths?.Current.Select(device => device.Describe()).ToList();
     public GuestService Guests => guests;
@@ -48,7 +51,8 @@ sealed class VolumeGroupHost(
 
     public void Begun() => takeover.Begun();
 
-    public ILeadingPool PoolOf(ITerm term) => new BlockStoragePool((SpmTerm)term, maps, membership, imager, choice, clock, counters, log);
+    public ILeadingPool PoolOf(ITerm term) =>
+        new BlockStoragePool((SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power);
 
     public async Task RestoreAsync()
     {

@@ -20,6 +20,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);
 
+    public Task<IReadOnlyList<(int Host, bool Writes)>> RivalsAsync(Guid volume) => activator.OtherUsersAsync(volume, toWrite: true);
+
     public Task<IReadOnlyList<Guid>> DisksAsync() => chains.DisksAsync();
 
     public async Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default)

@@ -3,6 +3,7 @@ using OvirtSpm.Guests;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Libvirt;
 using OvirtSpm.Linux.Maps;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;
@@ -19,15 +20,21 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>Wires what a node on a volume group has: volumes served or mapped, and grown by the SPM.</summary>
 static class VolumeGroupParts
 {
+    /// <summary>An agent is run three times.</summary>
+    static readonly TimeSpan FenceLimit = 3 * FenceAgents.Limit;
+
     public static KindParts Create(NodeParts node, PoolDomain domain)
     {
         var (options, membership, metrics, history, log) = (node.Options, node.Membership, node.Metrics, node.History, node.Log);
         var identity = membership.Identity;
         var way = new GuestPath(options, domain.Uuid, isBlockDevice: domain.Lun.Data.Number is not null, log);
         var mapped = way.Maps;
+        var members = new MemberClients(FenceLimit, node.Peers.Members, options.InsecureListen);
+        var fences = new FenceRequests(
+            membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
         {
-            IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false,
+            IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false, TryFence = fences.TryAsync,
         };
         var policy = GrowthPolicy.Default with { ExtentBytes = domain.Group.ExtentSizeBytes, MinimumChunkBytes = domain.Group.ExtentSizeBytes, MinimumWatermarkBytes = domain.Group.ExtentSizeBytes / 2 };
         VolumeActivator? activator = null;
@@ -51,11 +58,15 @@ static class VolumeGroupParts
             growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, ThisHost.BootClock, new MonitorInstruments(metrics.Meter), log)
         {
             Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, Libvirt = new SystemLibvirt(ThisHost.BootClock),
+            SpareBytes = () => growth.SpareBytes,
         };
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
-        var volumes = new VolumeGroupHost(domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice, Counters(node, domain, space), log) { Paths = paths };
+        var volumes = new VolumeGroupHost(domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice, Counters(node, domain, space), log)
+        {
+            Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members),
+        };
         return new KindParts(volumes, guests, growth.Refusals)
         {
             Space = space, Background = paths.RunAsync, WarmUpCommit = CommitWarmup.RunAsync, DataPath = way.Describe(),
@@ -92,6 +103,11 @@ static class VolumeGroupParts
             OnExtend = metrics.Extended,
             OnExtendRefused = refused.Note,
             OnGroup = (group, given) => space.Saw(SpaceRules.Of(group, domain.Devices) with { GuestBytes = given }),
+            OnFence = (succeeded, what) =>
+            {
+                node.Log.Warn(what);
+                history.Note(PoolEvent.Of(succeeded ? EventKind.HostFenced : EventKind.FenceFailed, what));
+            },
             OnTakeover = () => metrics.Takeovers.Add(1),
         };
     }

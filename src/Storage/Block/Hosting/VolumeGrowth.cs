@@ -20,6 +20,9 @@ sealed class VolumeGrowth(
     /// <summary>Told of each answer that was not believed.</summary>
     public Action? OnObjection { get; init; }
 
+    /// <summary>As the SPM's last reply gave it.</summary>
+    public long SpareBytes { get; private set; }
+
     /// <exception cref="Refusal">It did not grow.</exception>
     public async Task<ExtendVolumeReply> GrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson = false)
     {
@@ -44,6 +47,7 @@ sealed class VolumeGrowth(
         {
             answer = (null, refusal);
         }
+        SpareBytes = answer.Reply is { } reply ? reply.SpareBytes ?? 0 : answer.Refusal?.Code == RefusalCode.NoSpace ? 0 : SpareBytes;
         if (!byPerson)
         {
             Refusals?.Note(volume, answer.Refusal, asked);
@@ -69,7 +73,7 @@ sealed class VolumeGrowth(
             var reply = route switch
             {
                 LeaderRoute.Here here => await here.Pool.AskAsync(request),
-                LeaderRoute.There there => await transport.ExtendAsync(there.Url, request, stop),
+                LeaderRoute.There there => await AskUnlessReplacedAsync(there, request, stop),
                 _ => throw new InvalidOperationException("a closed set of routes"),
             };
             // An SPM of this process has the metadata that its answer comes from.
@@ -80,6 +84,19 @@ sealed class VolumeGrowth(
         {
             return (null, refusal.Silence is { } why && route is LeaderRoute.There { Silence: { } spm } ? Refusal.Unavailable(spm.Describe(why)) : refusal);
         }
+    }
+
+    /// <summary>A dead host never answers, and the caller must be free to ask its successor.</summary>
+    async Task<ExtendVolumeReply> AskUnlessReplacedAsync(LeaderRoute.There spm, ExtendVolumeRequest request, CancellationToken stop)
+    {
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var asking = transport.ExtendAsync(spm.Url, request, abandoned.Token);
+        if (await Task.WhenAny(asking, spm.Replaced ?? asking) != asking)
+        {
+            abandoned.Cancel();
+            throw Refusal.Unavailable($"the SPM changed before '{spm.Name}' replied. It is safe to retry.");
+        }
+        return await asking;
     }
 
     /// <summary>R12.</summary>

@@ -81,7 +81,7 @@ sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStor
                 VolumeRemoval.Check(view, volume!);
                 break;
             case SpaceRequest asked:
-                SpaceDescription.Check(asked);
+                SpaceDescription.Check(asked, isOnLun: true);
                 break;
             case GuardRequest { On: { } on }:
                 GuardSetting.Check(view.Domain, view.Group, on);

@@ -10,7 +10,8 @@ namespace OvirtSpm.Storage.Block.Setup;
 /// <param name="Lun">Null only for the first host.</param>
 /// <param name="Address">At which other hosts find this one, with a port or without.</param>
 /// <param name="Config">Where the settings go.</param>
-sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config, int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 60);
+sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config, int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 60,
+    bool IsQuickTakeover = false);
 
 /// <summary>Everything that makes this machine a host of a pool, first as words, then as deeds.</summary>
 /// <param name="Lun">As this host opens it.</param>
@@ -22,6 +23,7 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
     [
         ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName],
         ["address", $"{Settings.Listen}; other hosts reach this one there"], ["watchdog", Watchdog],
+        .. Choice.IsQuickTakeover ? (string[][])[["takeover", "quick: a silent SPM is deposed within seconds"]] : [],
         .. Lvm is HostPlan.Change change ? (string[][])[["lvm2",
             $"{change.Added.Count} lines in /etc/lvm/lvmlocal.conf hide the LUN from this host's lvm2"]] : [],
         ["settings", Choice.Config],
@@ -73,7 +75,10 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         if (Domain is null)
         {
             using var lun = LunAccess.OpenLun(Lun, readOnly: false, Choice.SectorSize);
-            var made = await LunAccess.Creator(lun).CreateAsync(new DomainOptions(Guid.NewGuid(), "", Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds));
+            var made = await LunAccess.Creator(lun).CreateAsync(new DomainOptions(Guid.NewGuid(), "", Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds)
+            {
+                IsQuickTakeover = Choice.IsQuickTakeover,
+            });
             tell($"created domain {made.Uuid}");
         }
         if (Lvm is HostPlan.Change change)

@@ -29,7 +29,8 @@ sealed class BlockStoragePool : LeadingPool
     volatile SeenWarnings? warnings;
 
     public BlockStoragePool(
-        SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock, PoolCounters counters, ILogger log)
+        SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock, PoolCounters counters, ILogger log,
+        IHostFence? power = null)
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
@@ -55,12 +56,14 @@ sealed class BlockStoragePool : LeadingPool
         ];
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
+        var fencing = new HostFencing(term, membership, power, counters, clock);
         var handlers = LunReader
             .HandlersOf(() => Task.FromResult(term.Volumes.View()), () => Task.FromResult(term.Domain), () => term.Domain.Lun)
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
             .On<DeleteVolumeRequest, DeleteVolumeReply>(DeleteAsync)
             .On((SpaceRequest asked) => SpaceSetting.SetAsync(term, asked))
             .On((GarbageRequest asked) => asked.Collect ? garbage.CollectAsync() : garbage.FindAsync())
+            .On((FenceHostRequest asked) => fencing.FenceAsync(asked))
             .On((GuardRequest asked) => GuardAsync(asked.On))
             .On((AddDeviceRequest asked) => devices.AddAsync(asked));
         Connect(work, images, imager, live, rules, handlers, log);

@@ -13,6 +13,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
     /// <param name="hosts">All that the person may mean.</param>
     public async Task<ConfirmDeadReply> ConfirmAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
+        term.Fence.RefuseInterim();
         var host = DeadHostCheck.Only(hosts);
         if (host.IsUnused && (await ReadMapAsync(host)).IsIdle)
         {

@@ -25,7 +25,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
             VgUuid = uuids.Vg,
             PvUuid = uuids.Pv,
             ExtentSizeBytes = options.ExtentSizeBytes,
-            MetadataAreaBytes = DomainLimits.MetadataAreaBytes,
+            MetadataAreaBytes = options.MetadataAreaBytes,
             Copies = 2,
             Tags = [DomainTag.Unready],
             DeviceHint = lun.Path,
@@ -230,7 +230,9 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         };
         var foreignToOvirt = lun.SectorSize != 512 || options.ExtentSizeBytes != DomainLimits.ExtentBytes;
         var pool = new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, foreignToOvirt);
-        var ready = draft.ChangeVgTags([DomainTag.Unready], [DomainTag.Ready, .. metadata.ToTags(), .. pool.ToTagsWithoutEpoch()]);
+        var rules = SpaceTags.Default with { IsQuickTakeover = options.IsQuickTakeover };
+        var ready = draft.ChangeVgTags(
+            [DomainTag.Unready], [DomainTag.Ready, .. metadata.ToTags(), .. pool.ToTagsWithoutEpoch(), .. rules.ToTags()]);
         foreach (var (device, made) in others)
         {
             // Behind the special volumes, which all lie on the first device.

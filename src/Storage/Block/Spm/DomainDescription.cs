@@ -14,7 +14,8 @@ static class DomainDescription
             domain.Tags.WatchdogTimeoutSeconds, group.Epoch ?? 0, group.Seqno, !domain.Tags.NotForOvirt, domain.Description.Version, domain is PoolDomain,
             SpaceDescription.Describe(SpaceRules.Of(view)), domain.Description.Description is { Length: > 0 } text ? text : null, domain.Timing.FailoverBound.TotalSeconds,
             [.. group.PhysicalVolumes.Skip(1).Select(pv => new DomainDeviceReply(pv.DeviceHint, pv.ExtentCount * group.ExtentSizeBytes, domain.Devices.Sees(pv)))],
-            await LargerAsync(view));
+            await LargerAsync(view),
+            DeposedHostId: TermTags.Parse(group.Tags, group.Epoch) is { Spared: not null, Open: { } open } ? open.Host : null);
     }
 
     static async Task<IReadOnlyList<DomainDeviceReply>> LargerAsync(DomainView view)

@@ -159,11 +159,15 @@ sealed class PoolWorker(
     {
         try
         {
+            if (await fence.ConfirmTermAsync() is not null && fence.ClosedBecause is not null)
+            {
+                return;
+            }
             // R27: the leader sector, too. A version that a stalled rival wrote back is put right, somebody else's name ends the term.
             if (confirmed is not { } before || clock.GetElapsedTime(before) >= ConfirmInterval)
             {
                 confirmed = clock.GetTimestamp();
-                if (await fence.ConfirmAsync() is not null && fence.ClosedBecause is not null)
+                if (await fence.ConfirmLeaseAsync() is not null && fence.ClosedBecause is not null)
                 {
                     return;
                 }
@@ -229,6 +233,13 @@ sealed class PoolWorker(
                 {
                     journal.Withdraw(records);
                     Answer(accepted, _ => new PoolResult.NotIssued(fence.ClosedBecause ?? "the journal was not written: the deadline is too close"));
+                    return;
+                }
+                // R34: a successor that has announced itself may have read the journal already.
+                if (await fence.ConfirmTermAsync() is { } deposed)
+                {
+                    fence.Close(deposed);
+                    Answer(accepted, _ => new PoolResult.Unknown(deposed));
                     return;
                 }
                 // R1: "it is so already" is an acknowledgement, too; after the deadline another host may have changed it.

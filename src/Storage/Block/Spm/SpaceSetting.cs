@@ -7,7 +7,7 @@ static class SpaceSetting
 {
     public static async Task<SpaceReply> SetAsync(SpmTerm term, SpaceRequest request)
     {
-        SpaceDescription.Check(request);
+        SpaceDescription.Check(request, isOnLun: true);
         var result = await term.Worker.SubmitAsync("set the rules for space", draft =>
         {
             var now = SpaceTags.Parse(draft.Tags);

@@ -11,6 +11,7 @@ sealed class VolumeExtension(
     const int Nobody = 0;
 
     readonly SemaphoreSlim raws = new(1);
+    volatile Spare? spare;
 
     /// <param name="id">R24: who asks; null when the caller counts none, or was answered before.</param>
     public async Task<ExtendVolumeReply> ExtendAsync(ExtendVolumeRequest request, RequestId? id = null)
@@ -27,6 +28,7 @@ sealed class VolumeExtension(
         var slot = Check(volume, request.SizeBytes, extent);
         if (slot.Format == VolumeFormat.Raw)
         {
+            term.Fence.RefuseInterim();
             return await ExtendRawAsync(volume.Uuid, request.SizeBytes, extent, id);
         }
         // Only the host that has it active can load the new extents into the live table, and the SPM sends hosts no messages.
@@ -236,10 +238,16 @@ sealed class VolumeExtension(
         }
         return result switch
         {
-            PoolResult.Done done => Reply(volume.Name, done, maximum),
+            PoolResult.Done done => Reply(volume.Name, done, maximum) with { SpareBytes = SpareBytes(done.Group) },
             _ => throw PoolRefusals.Of(result, $"volume {volume.Name} was not extended", term.Volumes.Group),
         };
     }
+
+    /// <summary>Calculated once for all extends of a commit.</summary>
+    long SpareBytes(VolumeGroup group) => (spare is { } last && ReferenceEquals(last.Group, group) ? last
+        : spare = new(group, SpaceRules.Of(group, term.Domain.Devices).SpareBytes)).Bytes;
+
+    sealed record Spare(VolumeGroup Group, long Bytes);
 
     static ExtendVolumeReply Reply(string name, PoolResult.Done done, long maximum)
     {

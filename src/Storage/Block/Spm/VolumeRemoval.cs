@@ -140,7 +140,7 @@ sealed class VolumeRemoval(
             throw Refusal.Conflict(
                 $"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. Add the tag again (lvchange --addtag MD_n), then delete it.");
         }
-        var users = (await maps.ReadAllAsync()).UsersOf(slot);
+        var users = (await maps.ReadAllAsync(table => table.UsersOf(slot))).UsersOf(slot);
         if (users.Count > 0)
         {
             throw Refusal.Conflict(

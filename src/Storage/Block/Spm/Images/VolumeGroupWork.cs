@@ -26,7 +26,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
                 holds.Add(await SlotHold.TryTakeAsync(maps, slot, generation)
                     ?? throw Refusal.Conflict($"volume {volume.Name} is in use on the SPM's host; deactivate it first."));
             }
-            var table = await maps.ReadAllAsync();
+            var table = await maps.ReadAllAsync(all => volumes.SelectMany(volume => all.UsersOf(volume.Tags.Slot!.Value)));
             foreach (var volume in volumes)
             {
                 if (table.UsersOf(volume.Tags.Slot!.Value).Where(user => user.Host != maps.HostId).ToList() is [var other, ..])
@@ -48,7 +48,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     }
 
     public override async Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume) =>
-        volume.Tags.Slot is { } slot ? [.. (await maps.ReadAllAsync()).UsersOf(slot).Select(user => user.Host)] : [];
+        volume.Tags.Slot is { } slot
+            ? [.. (await maps.ReadAllAsync(table => table.UsersOf(slot))).UsersOf(slot).Select(user => user.Host)] : [];
 
     public override ImageLayer Layer(VolumeInfo volume)
     {

@@ -27,16 +27,23 @@ sealed class SpmTerm : ITerm
 
     public IReadOnlyList<string> Notes { get; private init; } = [];
 
+    public Task<string?> OutdatedAsync(CancellationToken ended) => Review?.Invoke(ended) ?? Task.FromResult<string?>(null);
+
+    Func<CancellationToken, Task<string?>>? Review { get; init; }
+
     public Task RunAsync() => Worker.RunAsync();
 
     public void StopAccepting() => Worker.StopAccepting();
 
     /// <summary>Takes the pool over: reads every copy, commits under the new epoch, then learns what the slots say.</summary>
-    public static async Task<TermStart> BeginAsync(PoolDomain domain, PoolFence fence, TimeProvider clock, string host, PoolCounters counters)
+    /// <param name="terms">As in <see cref="TermPlan.MakeAsync"/>.</param>
+    public static async Task<TermStart> BeginAsync(
+        PoolDomain domain, PoolFence fence, TimeProvider clock, string host, PoolCounters counters, OpenTerms? terms = null)
     {
         using var entry = fence.Enter();
         try
         {
+            await (terms?.AnnounceAsync(fence) ?? Task.CompletedTask);
             var (place, notes) = (domain.Journal, new List<string>());
             var opened = await domain.Lun.OpenStoreAsync(clock, host);
             var read = opened is OpenOutcome.Opened { Read: var good } ? good : ((OpenOutcome.Refused)opened).Read;
@@ -65,6 +72,7 @@ sealed class SpmTerm : ITerm
             }
             var (above, judgedBy) = (0ul, store.Current.Version);
             OperationJournal? journal = null;
+            var plan = new TermPlan(TermTags.None);
             switch (await store.TakeOverAsync(fence, domain.Seen.Known, ForeignTextCheck.Lost, async found =>
             {
                 // A late header may have landed since: it decides what the predecessor's last commit was.
@@ -74,6 +82,8 @@ sealed class SpmTerm : ITerm
                     lost = Lost(before, found, headersLost: false);
                 }
                 above = before.HighestEpoch;
+                plan = await TermPlan.MakeAsync(found, fence, terms, new SparedPlaces(before.Log?.Header.Sequence ?? 0, store.Texts));
+                before = before with { SparedSequence = plan.Tags.Spared?.JournalSequence };
                 journal = new OperationJournal(place, fence.Epoch, lost.Count > 0 ? before with { LastHappened = true } : before);
                 if (lost.Count > 0)
                 {
@@ -87,7 +97,10 @@ sealed class SpmTerm : ITerm
                     above >= fence.Epoch ? $"the journal has a higher epoch, {above}"
                         : before.Later is { } later
                             ? $"{later}. A newer version of this program has been SPM of this pool; upgrade this host" : null,
-                    lost.Count > 0 ? draft => GrantReplay.Apply(draft, lost, clock.GetUtcNow(), host) : null);
+                    draft => (lost.Count > 0 ? GrantReplay.Apply(draft, lost, clock.GetUtcNow(), host) : null) ?? plan.Apply(draft))
+                {
+                    Spared = plan.Tags.Spared?.Texts ?? [],
+                };
             }))
             {
                 case TakeOverOutcome.TakenOver:
@@ -110,7 +123,12 @@ sealed class SpmTerm : ITerm
             var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.Sees) { ConfirmInterval = domain.Timing.IoTimeout / 2 };
             var volumes = await VolumeTable.LoadAsync(domain, worker);
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));
-            return new TermStart.Begun(new SpmTerm(domain, fence, worker, volumes, journal!) { Notes = notes });
+            fence.Deposed = plan.IsInterim ? plan.Tags.Open!.Host : null;
+            await (plan.IsOpen ? terms!.OpenAsync(fence, plan.WasFalselySuspected, clock.GetUtcNow()) : Task.CompletedTask);
+            return new TermStart.Begun(new SpmTerm(domain, fence, worker, volumes, journal!)
+            {
+                Notes = notes, Review = terms is null ? null : ended => plan.OutdatedAsync(terms, worker, clock, ended),
+            });
         }
         catch (IOException failed)
         {

@@ -4,9 +4,10 @@ namespace OvirtSpm.Storage.Block.Spm.Terms;
 
 /// <summary>Takes a pool on a volume group over.</summary>
 /// <param name="host">Its name, for the metadata's text.</param>
-sealed class VolumeGroupTakeover(PoolDomain domain, TimeProvider clock, string host, PoolCounters counters) : ITakeover
+sealed class VolumeGroupTakeover(PoolDomain domain, TimeProvider clock, string host, PoolCounters counters, OpenTerms? terms = null)
+    : ITakeover
 {
-    public Task<TermStart> BeginAsync(PoolFence fence) => SpmTerm.BeginAsync(domain, fence, clock, host, counters);
+    public Task<TermStart> BeginAsync(PoolFence fence) => SpmTerm.BeginAsync(domain, fence, clock, host, counters, terms);
 
     public async Task<string?> RehearseAsync()
     {

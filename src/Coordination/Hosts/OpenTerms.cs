@@ -1,0 +1,84 @@
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Leases.Resource;
+using RecordError = OvirtSpm.Formats.RecordError;
+
+namespace OvirtSpm.Coordination.Hosts;
+
+/// <summary>R34, R36, R37: this host's part in quick takeover, apart from the metadata.</summary>
+sealed class OpenTerms(Membership membership)
+{
+    TermRecord? announced;
+
+    IControlArea Ground => membership.Ground;
+
+    /// <summary>The term sector as this host last wrote it.</summary>
+    public TermRecord? Announced => announced;
+
+    /// <summary>The term that this host would open under a fence.</summary>
+    public OpenTerm Own(PoolFence fence) => new(fence.Epoch, membership.Identity.HostId, membership.Generation);
+
+    /// <exception cref="IOException">The storage failed.</exception>
+    public async Task<(RecordError Error, TermRecord? Record)> ReadAsync()
+    {
+        var sector = new byte[Ground.SectorSize];
+        await Ground.Spm.ReadAsync(SpmLayout.TermOffsetBytes, sector);
+        return (TermRecord.TryParse(sector, Ground.Superblock.Pool, out var record), record);
+    }
+
+    /// <summary>R34: tells every open term that it has a successor. Must complete before the metadata is read for a takeover.</summary>
+    /// <exception cref="IOException">The storage failed, or the term is over.</exception>
+    public async Task AnnounceAsync(PoolFence fence)
+    {
+        var (error, last) = await ReadAsync();
+        announced = (last ?? new TermRecord(Ground.Superblock.Pool, 0, false)) with { Epoch = fence.Epoch, IsOpen = false };
+        if (error != RecordError.Empty)
+        {
+            await WriteAsync(fence, announced);
+        }
+    }
+
+    /// <summary>Agrees to be deposed. This cannot be undone: a second write could land on a successor's.</summary>
+    /// <exception cref="IOException">The storage failed, or the term is over.</exception>
+    public async Task OpenAsync(PoolFence fence, bool wasFalselySuspected, DateTimeOffset now)
+    {
+        membership.SpmLease!.AllowDeposing();
+        fence.Open(async () => (await ReadAsync()).Record?.Epoch == fence.Epoch);
+        membership.Keeper!.RenewEverySecond(fence.MayWrite);
+        await WriteAsync(fence, announced = announced!.WithPatience(wasFalselySuspected, now) with { IsOpen = true });
+    }
+
+    public ValueTask<DeposedOwner> JudgeAsync(OpenTerm term) => membership.SpmLease!.JudgeDeposedAsync(term.Host, term.Generation, term.Epoch);
+
+    /// <summary>R36: finds a host that could become SPM without sparing a deposed one.</summary>
+    /// <param name="afresh">Reads the lockspace instead of trusting the last renewal.</param>
+    /// <returns>Why no SPM may be deposed; null if one may.</returns>
+    /// <exception cref="IOException">The storage failed.</exception>
+    public async Task<string?> FindObstacleAsync(int spm, bool afresh)
+    {
+        var table = membership.Keeper!.Hosts;
+        var held = afresh
+            ? (await HostWatch.HeldAsync(Ground)).Select(host => (Id: host.HostId, Generation: host.Lease?.OwnerGeneration ?? 0))
+            : table.Snapshot().Where(host => host.State != HostState.Free).Select(host => (host.Id, host.Generation));
+        var others = held.Where(host => host.Id != spm && host.Id != membership.Identity.HostId
+            && !(table.Find(host.Id) is { State: HostState.Dead } dead && dead.Generation == host.Generation)).ToList();
+        var members = others is [] ? [] : await new MemberRecordStore(Ground).ReadUpToAsync(Math.Min(others[^1].Id, SpmLayout.Hosts));
+        foreach (var (id, generation) in others)
+        {
+            if (id > members.Length || members[id - 1].Newest is not { SparesDeposed: true } member || member.Generation < generation)
+            {
+                var record = membership.RecordOf(id, generation);
+                return $"{KnownHost.Call(id, record?.Name)} " + (record is null ? "is still joining, or is another program such as sanlock"
+                    : record.Url.Length == 0 ? "is an offline command" : "runs an earlier release");
+            }
+        }
+        return null;
+    }
+
+    async Task WriteAsync(PoolFence fence, TermRecord record)
+    {
+        var sector = new byte[Ground.SectorSize];
+        record.Format(sector);
+        await (fence.Issue(() => Ground.Spm.WriteAsync(SpmLayout.TermOffsetBytes, sector))
+            ?? throw new IOException("the lease's deadline passed before the term sector was written"));
+    }
+}

@@ -1,0 +1,109 @@
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Linux.Processes;
+
+/// <summary>Runs the power agents of fence-agents. Each host has a file of <c>name=value</c> lines, which go to standard input.</summary>
+/// <param name="owner">Nobody else may be able to read the files, which hold passwords, or to change what they run.</param>
+sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner = 0)
+{
+    public const string Usual = "/etc/spm/fence";
+
+    /// <summary>An agent's own default is to wait 20 s for the power to change.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    const int StatusOff = 2, MostCharacters = 1 << 16;
+
+    /// <summary>The hosts that have a file.</summary>
+    public IReadOnlyList<string> Hosts => !Directory.Exists(folder) ? []
+        : [.. Directory.GetFiles(folder).Select(Path.GetFileName).OfType<string>()
+            .Where(name => !name.StartsWith('.') && !name.EndsWith('~')).Order(StringComparer.Ordinal)];
+
+    public bool Has(string host) => host == Path.GetFileName(host) && File.Exists(Path.Combine(folder, host));
+
+    /// <exception cref="Refusal">The agent failed, or its file cannot be used.</exception>
+    public async Task<bool> IsOnAsync(string host) => await RunAsync(host, "status", 0, StatusOff) == 0;
+
+    /// <inheritdoc cref="IsOnAsync"/>
+    public Task SwitchAsync(string host, bool on) => RunAsync(host, on ? "on" : "off", 0);
+
+    async Task<int> RunAsync(string host, string action, params int[] expected)
+    {
+        var (agent, options) = Read(Path.Combine(folder, host));
+        var what = $"{agent} (action '{action}' for host '{host}')";
+        var program = Path.IsPathRooted(agent) ? agent : ProcessRunner.Find(agent, "/usr/sbin") ?? throw Refusal.Unavailable(
+            $"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");
+        using var process = ProcessRunner.Start([program], why => $"{what} cannot be started: {why}", "/", talks: true);
+        var errors = new CapturedOutput(process.StandardError, MostCharacters);
+        _ = new CapturedOutput(process.StandardOutput, mostCharacters: 0);
+        _ = FeedAsync(process.StandardInput, string.Concat(options.Select(one => $"{one.Name}={one.Value}\n")) + $"action={action}\n");
+        using var limit = new CancellationTokenSource(Limit, clock);
+        if (!await process.WaitOrKillAsync(CancellationToken.None, limit.Token, () => process.Kill(entireProcessTree: true)))
+        {
+            throw Refusal.Unavailable($"{what} did not finish within {Limit.TotalSeconds:0} s and was killed.");
+        }
+        if (expected.Contains(process.ExitCode))
+        {
+            return process.ExitCode;
+        }
+        // Agents echo options that they do not know, so a misspelled name must not expose its value either.
+        var said = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name)).OrderByDescending(one => one.Value.Length)
+            .Aggregate(await errors.AllAsync(clock, TimeSpan.FromSeconds(1)), (text, one) =>
+                text.Replace(one.Value, "***", StringComparison.Ordinal));
+        var last = said.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);
+        throw Refusal.Unavailable($"{what} exited with {process.ExitCode}: {string.Join(' ', last.DefaultIfEmpty("no reason given"))}");
+    }
+
+    static async Task FeedAsync(StreamWriter input, string text)
+    {
+        try
+        {
+            await using var closed = input;
+            await input.WriteAsync(text);
+        }
+        catch (IOException)
+        {
+            // It has exited without reading; its exit code is judged.
+        }
+    }
+
+    (string Agent, List<(string Name, string Value)> Options) Read(string path)
+    {
+        List<(string Name, string Value)> options = [];
+        foreach (var (index, line) in ReadPrivate(path).Select(line => line.Trim()).Index())
+        {
+            if (line.Length > 0 && !line.StartsWith('#'))
+            {
+                options.Add(line.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 } name, var value]
+                    ? (name.ToLowerInvariant(), value) : throw Refusal.Invalid($"line {index + 1} of {path} is not name=value."));
+            }
+        }
+        if (options.Exists(one => one.Name is "action" or "option"))
+        {
+            throw Refusal.Invalid($"{path} sets an action, which the node chooses itself. Remove that line.");
+        }
+        return options.FindAll(one => one.Name == "agent") is [{ Value.Length: > 0 } agent]
+            ? (agent.Value, options.FindAll(one => one.Name != "agent"))
+            : throw Refusal.Invalid($"{path} must name exactly one agent, as in 'agent=fence_ipmilan'.");
+    }
+
+    string[] ReadPrivate(string path)
+    {
+        try
+        {
+            const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+            return OwnDirectory.OwnerOf(path) != owner || (File.GetUnixFileMode(path) & Others) != 0
+                ? throw Refusal.Conflict($"{path} holds a password and names a program that the node runs, so only the node's user may "
+                    + $"have access to it: 'chown {(owner == 0 ? "root" : owner)} {path}; chmod 600 {path}'.")
+                : new FileInfo(path).Length > MostCharacters ? throw Refusal.Invalid($"{path} is too large for a fence agent's options.")
+                : File.ReadAllLines(path, new UTF8Encoding(false, throwOnInvalidBytes: true));
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or DecoderFallbackException)
+        {
+            throw Refusal.Unavailable($"{path} cannot be read: {(failed is DecoderFallbackException ? "it is not UTF-8" : failed.Message)}");
+        }
+    }
+
+    [GeneratedRegex("^(ip|ipaddr|ipport|port|plug|lanplus|cipher|delay|verbose|ssl.*|.*_timeout|.*_wait|retry_on)$")]
+    private static partial Regex Harmless();
+}

@@ -1,0 +1,51 @@
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Whether this host, as SPM, could fence the others. Only the agents' <c>status</c> action is run.</summary>
+static class FenceCheck
+{
+    public static async Task<IReadOnlyList<Finding>> RunAsync(NodeOptions options, NodeClient node)
+    {
+        var agents = ThisHost.FenceAgents(options.FenceDirectory);
+        try
+        {
+            var covered = agents.Hosts;
+            return covered is [] ? [] :
+            [
+                .. await Task.WhenAll(covered.Select(host => TryAsync(host, agents.IsOnAsync))),
+                .. (await OtherHostsAsync(node)).Except(covered).Select(host => Finding.Wrong(
+                    "fencing", $"'{host}' has no fence agent on this host. Create {Path.Combine(options.FenceDirectory, host)}")),
+            ];
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return [Finding.Wrong("fencing", $"{options.FenceDirectory} cannot be read. Run this command as root")];
+        }
+    }
+
+    static async Task<Finding> TryAsync(string host, Func<string, Task<bool>> isOn)
+    {
+        try
+        {
+            return Finding.Fine("fencing", $"the agent reports that '{host}' is {(await isOn(host) ? "on" : "off")}");
+        }
+        catch (Refusal failed)
+        {
+            return Finding.Wrong("fencing", failed.Message);
+        }
+    }
+
+    static async Task<IEnumerable<string>> OtherHostsAsync(NodeClient node)
+    {
+        try
+        {
+            var own = (await node.StatusAsync()).HostId;
+            return (await node.HostsAsync())
+                .Where(host => host is { Kind: "node", State: not "free", Url.Length: > 0 } && host.HostId != own).Select(host => host.Name);
+        }
+        catch (Refusal)
+        {
+            // The check of the node reports that.
+            return [];
+        }
+    }
+}

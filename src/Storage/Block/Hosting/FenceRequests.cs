@@ -1,0 +1,38 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Leases.HostId;
+
+namespace OvirtSpm.Storage.Block.Hosting;
+
+/// <summary>R38: asks the SPM to fence a host whose activations are in the way.</summary>
+/// <param name="ask">Sends a request to the SPM at a URL.</param>
+sealed class FenceRequests(
+    Membership membership, Func<LeaderRoute> leader, Func<string, FenceHostRequest, Task> ask, TimeProvider clock, ILogger log)
+{
+    /// <returns>True if that host is fenced.</returns>
+    public async Task<bool> TryAsync(int host)
+    {
+        // The SPM decides. This only saves it a request for every conflict with a healthy host.
+        if (membership.Keeper?.Hosts.Find(host) is not { State: not HostState.Free } seen
+            || clock.GetElapsedTime(0) - seen.Since <= membership.Timing.Expiry)
+        {
+            return false;
+        }
+        try
+        {
+            var request = new FenceHostRequest { Host = $"{host}" };
+            await (leader() switch
+            {
+                LeaderRoute.Here here => here.Pool.AskAsync(request),
+                LeaderRoute.There there => ask(there.Url, request),
+                var nobody => throw Refusal.Unavailable(((LeaderRoute.Nobody)nobody).Why),
+            });
+            return true;
+        }
+        catch (Refusal refused)
+        {
+            log.Tell(refused.Code == RefusalCode.NotFound ? LogLevel.Debug : LogLevel.Warning, refused.Message);
+            return false;
+        }
+    }
+}
