@@ -20,7 +20,8 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
     [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd [systemctl]=systemd
-    [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst)
+    [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst
+    [fence_ipmilan]=fence-agents [ipmitool]=ipmitool [ipmi_sim]=openipmi)
 
 have() { command -v "$1" >/dev/null 2>&1; }
 

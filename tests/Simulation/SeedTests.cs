@@ -10,6 +10,13 @@ public class SeedTests(ITestOutputHelper output)
     [Fact]
     public void Whole_nodes_keep_every_promise_under_random_faults() => RunSeeds(Number("SPM_SEED", 1), (int)Number("SPM_SEEDS", 100));
 
+    [Fact]
+    public void Quick_takeover_and_fencing_keep_every_promise_under_false_suspicions() => RunSeeds(1, 40, quick: true);
+
+    [Fact(Explicit = true)]
+    [Trait("suite", "sim")]
+    public void Twenty_thousand_seeds_of_quick_takeover_keep_every_promise() => RunSeeds(1, 20_000, quick: true);
+
     /// The mix of timeouts repeats after 512 seeds, with the other watchdog timeout.
     [Fact]
     [Trait("suite", "sim")]
@@ -95,13 +102,14 @@ public class SeedTests(ITestOutputHelper output)
         output.WriteLine($"{late} late writes in 100 seeds");
     }
 
-    private void RunSeeds(ulong first, int count)
+    private void RunSeeds(ulong first, int count, bool quick = false)
     {
-        var campaign = new Campaign(first, count);
+        var campaign = new Campaign(first, count, quick: quick);
         campaign.Run(threads: 2);
         output.WriteLine($"{campaign.Done} seeds: {string.Join(", ", campaign.SeedsWith.Select(with => $"{with.Key} {with.Value}"))}");
         Assert.True(
-            campaign.Failure is null, $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1 --trace: {campaign.Failure?.Verdict}");
+            campaign.Failure is null,
+            $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1{(quick ? " --quick" : "")} --trace: {campaign.Failure?.Verdict}");
         Assert.Equal(count, campaign.Done);
     }
 

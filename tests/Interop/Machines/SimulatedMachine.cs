@@ -36,6 +36,9 @@ sealed class SimulatedMachine : IAsyncDisposable
 
     public string Name { get; }
 
+    /// <summary>The id of its first process, with which all others die.</summary>
+    public string Init => init;
+
     /// <summary>What its nodes have said so far.</summary>
     public string Log => File.Exists(LogPath) ? File.ReadAllText(LogPath) : "";
 

@@ -8,13 +8,17 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
     /// <summary>The network between the hosts fails in parts.</summary>
     public bool Cuts { get; init; }
 
+    /// <summary>Quick takeover and fencing.</summary>
+    public bool Quick { get; init; }
+
     public const string Usage = """
-        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--trace]
+        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--trace]
           whole nodes on a virtual disk, clock and network: half an hour of faults for each seed, checked after every event
           --seeds N   how many seeds (1000)
           --seed S    the first one (1)
           --hosts H   hosts in each world, 2 to 8 (3)
           --cuts      the network between the hosts fails in parts, too
+          --quick     90 s with quick takeover, fence agents, and an SPM that stalls again and again
           --trace     print everything that happens; for one seed
         """;
 
@@ -32,6 +36,9 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
                     continue;
                 case "--cuts":
                     options = options with { Cuts = true };
+                    continue;
+                case "--quick":
+                    options = options with { Quick = true };
                     continue;
                 case "--seeds" when number is > 0 and <= 100_000_000:
                     options = options with { Seeds = (int)number };

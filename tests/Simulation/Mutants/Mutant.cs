@@ -10,6 +10,9 @@ internal sealed record Mutant(
     /// <summary>Looked for where the network between the hosts fails in parts.</summary>
     public bool Cuts { get; init; }
 
+    /// <summary>Looked for with quick takeover and fencing.</summary>
+    public bool Deposes { get; init; }
+
     public static IReadOnlyList<Mutant> All { get; } =
     [
         new("bad-vote-is-empty", "R29: a vote that cannot be believed is read as 'never voted'",
@@ -60,7 +63,7 @@ internal sealed record Mutant(
             "src/Formats", "Journal/JournalReading.cs", "return first;", "return Math.Max(last, 1);"),
         new("held-without-limit", "R31: a write behind the end of its volume waits for as long as there is no space",
             "src/DataPath", "HeldWrites.cs",
-            "waiter.Done.TrySetResult(null), null, options.HoldLimit,", "waiter.Done.TrySetResult(null), null, 3 * options.HoldLimit,"),
+            "Expire(waiter), null, options.HoldLimit,", "Expire(waiter), null, 3 * options.HoldLimit,"),
         new("open-operations-left", "C8: a new SPM does not bring to an end what the former one left open",
             "src/Node", "Roles/SpmRole.Leading.cs",
             "await (Recover?.Invoke(begun, ending) ?? Task.CompletedTask);", "await Task.CompletedTask;"),
@@ -75,6 +78,22 @@ internal sealed record Mutant(
         new("cut-off-host-tries-first", "R32: a host that the others do not reach takes a free lease as soon as anybody",
             "src/Node", "Roles/SpmRole.cs", "health?.Illness is not null || isolation.IsCutOff",
             "health?.Illness is not null") { Cuts = true },
+        new("second-header-unchecked", "R34: the term sector is not read between the two headers",
+            "src/LvmMetadata", "Store/MetadataWriter.cs", "if (i > 0 && await guard", "if (i > 9 && await guard") { Deposes = true },
+        new("acknowledged-unchecked", "R34: the term sector is not read after the last header",
+            "src/LvmMetadata", "Store/MetadataWriter.cs", "is { } replaced)", "is { Length: 0 } replaced)") { Deposes = true },
+        new("nothing-spared", "R35: an interim SPM writes its texts where its predecessor's may be landing",
+            "src/LvmMetadata", "Store/MetadataWriter.cs", "i < Spared.Count ?", "i + 9 < Spared.Count ?") { Deposes = true },
+        new("interim-term-opens", "R36: an interim SPM agrees to be deposed",
+            "src/Storage/Block", "Spm/Terms/TermPlan.cs", "{ Open: not null, Spared: null };", "{ Open: not null };") { Deposes = true },
+        new("deposed-counts-as-over", "R37: a deposed SPM's vote ends its term although it is not released",
+            "src/Leases", "Resource/ResourceLease.Deposed.cs", "version && vote.IsReleased))", "version))") { Deposes = true },
+        new("answering-host-fenced", "R38: a host is fenced although its machine answers",
+            "src/Storage/Block", "Spm/HostFencing.cs", "== HostSign.Answers)", "== (HostSign)9)") { Deposes = true },
+        new("agent-believed", "R39: the agent's word is taken although the host gives signs of life",
+            "src/Storage/Block", "Spm/HostFencing.cs", "if (sign is not null)", "if (sign is { Length: 0 })") { Deposes = true },
+        new("every-boot-void", "R40: a fenced host's entries stay void in its later boots",
+            "src/Formats", "SpmVolume/HostActivations.cs", " && sector.Owner.BootId == boot ?", " ?") { Deposes = true },
     ];
 
     public override string ToString() => Name;

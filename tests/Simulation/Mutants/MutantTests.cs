@@ -39,7 +39,7 @@ public partial class MutantTests(ITestOutputHelper output)
     {
         var mutant = Mutant.All.Single(mutant => mutant.Name == name);
         using var build = new MutantBuild(mutant);
-        string[] world = mutant.Cuts ? ["--cuts", "--hosts", "5"] : [];
+        string[] world = mutant.Cuts ? ["--cuts", "--hosts", "5"] : mutant.Deposes ? ["--quick"] : [];
         var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root);
         Assert.True(code == 1, $"{name} was not found in {seeds} seeds: exit code {code}\n{said}");
         var verdict = Verdict().Match(said);

@@ -10,20 +10,21 @@ namespace OvirtSpm.Simulation.Pool;
 internal static class DomainTemplate
 {
     public const long LunBytes = 32L << 30;
-    private static readonly ConcurrentDictionary<(int, int, int), Lazy<SparseBytes>> Made = [];
+    private static readonly ConcurrentDictionary<(int, int, int, bool), Lazy<SparseBytes>> Made = [];
 
-    public static SparseBytes Of(int sectorSize, int ioTimeoutSeconds, int watchdogTimeoutSeconds) =>
-        Made.GetOrAdd((sectorSize, ioTimeoutSeconds, watchdogTimeoutSeconds), _ => new Lazy<SparseBytes>(
-            () => Make(sectorSize, ioTimeoutSeconds, watchdogTimeoutSeconds))).Value;
+    public static SparseBytes Of(int sectorSize, PoolOptions options) =>
+        Made.GetOrAdd((sectorSize, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, options.IsQuick), _ => new Lazy<SparseBytes>(
+            () => Make(sectorSize, options))).Value;
 
-    private static SparseBytes Make(int sectorSize, int ioTimeoutSeconds, int watchdogTimeoutSeconds)
+    private static SparseBytes Make(int sectorSize, PoolOptions options)
     {
         var choice = new SeededChoice(1);
         var bytes = new SparseBytes(LunBytes);
         var disk = new SimDisk(sectorSize, bytes, new SimScheduler(choice), choice);
         var creator = new DomainCreator(new FormatLun(disk), new FixedClock(), choice, "simulation");
-        creator.CreateAsync(new DomainOptions(
-            RandomIdentity.Guid(choice), IoTimeoutSeconds: ioTimeoutSeconds, WatchdogTimeoutSeconds: watchdogTimeoutSeconds)).GetAwaiter().GetResult();
+        var domain = new DomainOptions(RandomIdentity.Guid(choice), "", options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds);
+        creator.CreateAsync(options.IsQuick ? domain with { IsQuickTakeover = true, MetadataAreaBytes = 256 << 10 } : domain)
+            .GetAwaiter().GetResult();
         return bytes;
     }
 

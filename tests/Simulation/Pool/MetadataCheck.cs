@@ -52,6 +52,14 @@ internal sealed class MetadataCheck
 
     public HashSet<ulong> Epochs { get; } = [];
 
+    /// <summary>Commits of interim SPMs.</summary>
+    public int InterimCommits { get; private set; }
+
+    /// <summary>Even with watchdogs, a deposed SPM's header may land during the interim. Its text may not.</summary>
+    private bool HeadersMayBeLate => world.LateWritesMayLand || IsInterim(Newest);
+
+    private static bool IsInterim(VolumeGroup group) => TermTags.Parse(group.Tags, group.Epoch).Spared is not null;
+
     public bool IsHeader(long offset) => ImageOf(offset)?.Area.OffsetBytes == offset;
 
     public bool IsMetadata(long offset) => ImageOf(offset) is not null;
@@ -131,11 +139,16 @@ internal sealed class MetadataCheck
         }
 
         var best = stock.MaxBy(i => i.Group!.Version)!.Group!;
-        if (best.Version < Newest.Version && world.LateWritesMayLand && best.Version >= complete)
+        if (best.Version < Newest.Version && HeadersMayBeLate && best.Version >= complete)
         {
             // Between the two headers of a commit a late one took the first back: the old group is chosen again, as after a crash there.
             world.Trace(host, $"the late header takes {Newest.Version} back, which nobody was told of");
             Adopt(best);
+        }
+        else if (best.Version < Newest.Version && world is { LateWritesMayLand: true, Options.IsQuick: true })
+        {
+            // A deposed SPM's header on one copy, another late one on the other. The next commit must go on from the newest all the same.
+            world.Trace(host, $"both headers are older than {Newest.Version} (R6b)");
         }
         else if (best.Version < Newest.Version)
         {
@@ -159,7 +172,7 @@ internal sealed class MetadataCheck
         if (version.Epoch < newest.Epoch || version < versionOf[image])
         {
             LateHeaders++;
-            if (!world.LateWritesMayLand)
+            if (!HeadersMayBeLate)
             {
                 world.Fail($"NoLateWrite: host {host} wrote the header of {version} after {newest} was there");
             }
@@ -170,7 +183,7 @@ internal sealed class MetadataCheck
         }
         // The one commit that a predecessor had under way may land between the takeover's reading and its header: R3 left room for it.
         else if (version.Epoch > newest.Epoch && !landedBefore.Contains(version)
-            && version.Seqno + (world.LateWritesMayLand ? 1u : 0) < newest.Seqno + (2 * (version.Epoch - newest.Epoch)))
+            && version.Seqno + (world.LateWritesMayLand || IsInterim(landed) ? 1u : 0) < newest.Seqno + (2 * (version.Epoch - newest.Epoch)))
         {
             world.Fail($"Lineage, R3: {version} follows {newest}, so a late commit of epoch {newest.Epoch} could have the same seqno");
         }
@@ -184,6 +197,7 @@ internal sealed class MetadataCheck
         var before = Newest;
         Newest = group;
         Commits++;
+        InterimCommits += IsInterim(group) ? 1 : 0;
         Epochs.Add(group.Version.Epoch);
         var now = new string?[group.PhysicalVolumes[0].ExtentCount];
         foreach (var lv in group.LogicalVolumes)

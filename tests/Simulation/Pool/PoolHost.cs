@@ -70,6 +70,9 @@ internal sealed class PoolHost
 
     public bool IsUp => process is { IsDead: false };
 
+    /// <summary>The machine was reset and has not booted yet.</summary>
+    public bool IsOff { get; private set; }
+
     public bool IsFrozen => process is { IsFrozen: true };
 
     /// <summary>What happens to this host at the very moment it issues a write of some kind; null: nothing.</summary>
@@ -131,7 +134,7 @@ internal sealed class PoolHost
             return;
         }
 
-        (stopping, waitedForFormerLife) = (new CancellationTokenSource(), false);
+        (stopping, waitedForFormerLife, IsOff) = (new CancellationTokenSource(), false, false);
         var life = process = new SimProcess(world.Scheduler);
         life.Post(() => Observe(life, stopping.Token));
     }
@@ -184,7 +187,7 @@ internal sealed class PoolHost
     {
         clocks.End();
         process!.Kill();
-        (Node, LeftServed, boot) = (null, [], RandomIdentity.Guid(world.Choice));
+        (Node, LeftServed, boot, IsOff) = (null, [], RandomIdentity.Guid(world.Choice), true);
         guests.Clear();
         Watchdog.Disarm();
         world.Trace(Id, "reset");
@@ -245,11 +248,16 @@ internal sealed class PoolHost
         var kind = world.Options.HasWatchdog ? WatchdogKind.Device : WatchdogKind.None;
         var guard = new DeadlineEnforcer(kind, Watchdog, killTimer, domain.Timing.Expiry, new LeaseTrace(world, Id));
         var membership = new Membership(domain, identity, OwnTiming ?? domain.Timing, clock, world.Choice, guard: guard);
-        var maps = new ActivationMaps(domain, Id, identity.MapOwner);
+        HostNode? node = null;
+        // Only the SPM's own host gets another one fenced here; the others learn of it from the metadata.
+        var fences = new FenceRequests(membership, () => node!.Leader(), (_, _) => throw Refusal.NotFound("no route"), clock, Log);
+        var maps = new ActivationMaps(domain, Id, identity.MapOwner)
+        {
+            TryFence = world.Options.IsQuick ? fences.TryAsync : _ => Task.FromResult(false),
+        };
         using var meter = new Meter("simulation");
         var extent = domain.Group.ExtentSizeBytes;
         var policy = GrowthPolicy.Default with { ExtentBytes = extent, MinimumChunkBytes = extent, MinimumWatermarkBytes = extent / 2 };
-        HostNode? node = null;
         VolumeActivator? activator = null;
         var growth = Growth = new VolumeGrowth(
             domain.Uuid, membership, () => activator!, world.Network.From(this, life, clock), () => node!.Leader(), policy)
@@ -263,12 +271,38 @@ internal sealed class PoolHost
             _ => throw new IOException("no monitors here"), _ => null, growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, clock,
             new MonitorInstruments(meter), Log);
         var volumes = new VolumeGroupHost(
-            domain, membership, maps, activator, guestService, growth, new SimImager(world, lun), clock, world.Choice, new PoolCounters(), Log);
+            domain, membership, maps, activator, guestService, growth, new SimImager(world, lun), clock, world.Choice, new PoolCounters(), Log)
+        {
+            Power = new SimFence(world, this, clock),
+        };
         node = Node = new HostNode(membership, volumes, guestService, clock, Log)
         {
             Network = world.Options.HasHeartbeats ? new SimSight(world, this, membership, clock) : null,
         };
+        _ = world.Options.IsQuick ? AnnounceAsync(membership, clock) : null;
         await node.RunAsync(() => LeftServed = [], stop);
+    }
+
+    /// <summary>Writes a member record after each join, as the node's messaging service does.</summary>
+    private async Task AnnounceAsync(Membership membership, TimeProvider clock)
+    {
+        for (var announced = 0ul; ; await Coordination.Pause.ForAsync(TimeSpan.FromSeconds(1), clock, CancellationToken.None))
+        {
+            try
+            {
+                if (membership is { IsValid: true, Generation: var generation } && generation != announced)
+                {
+                    await membership.PublishMemberAsync(sequence => new MemberRecord(
+                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0,
+                        SparesDeposed: Id != world.Options.EarlierRelease));
+                    announced = generation;
+                }
+            }
+            catch (IOException)
+            {
+                // Written again in a second.
+            }
+        }
     }
 
     private void OnLockRefused()

@@ -15,6 +15,12 @@ internal sealed record PoolOptions(
     /// <summary>Hosts know whom they reach over the network (<see cref="SimSight"/>).</summary>
     public bool HasHeartbeats { get; init; }
 
+    /// <summary>The pool has quick takeover, a small metadata ring, and fence agents.</summary>
+    public bool IsQuick { get; init; }
+
+    /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
+    public int? EarlierRelease { get; init; }
+
     /// <summary>Hosts have one; its timeout is the pool's.</summary>
     public bool HasWatchdog { get; init; }
 }

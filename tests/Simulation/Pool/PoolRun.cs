@@ -7,9 +7,10 @@ internal sealed class PoolRun
     private readonly PoolFaults faults;
 
     /// <param name="cuts">The network between the hosts fails in parts, too: fewer other faults, then cuts alone.</param>
-    public PoolRun(ulong seed, int hosts = 3, bool cuts = false)
+    /// <param name="quick">Quick takeover and fencing, in a short and dense world where the SPM stalls again and again.</param>
+    public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false)
     {
-        faulty = TimeSpan.FromMinutes(cuts ? 5 : 29);
+        faulty = TimeSpan.FromMinutes(quick ? 1.5 : cuts ? 5 : 29);
         var weakness = (seed % 8) switch
         {
             0 or 4 => PoolWeakness.NoWatchdog,
@@ -20,6 +21,7 @@ internal sealed class PoolRun
         // Half an hour is 1,800 T or 180 T: with production's T the same hour costs a tenth, and faults are measured in T.
         var t = (seed / 8 % 64) switch
         {
+            var mix when quick => mix % 4 == 0 ? 10 : 3,
             0 => 1,
             1 => 2,
             2 or 3 => 5,
@@ -29,7 +31,8 @@ internal sealed class PoolRun
         {
             HasKillTimer = seed % 3 == 0,
             HasWatchdog = weakness != PoolWeakness.NoWatchdog,
-            HasStrayIo = seed % 16 == 10,
+            HasStrayIo = seed % 16 == 10 && !quick,
+            IsQuick = quick,
             HasHeartbeats = cuts,
         };
         World = new PoolWorld(options, seed);
@@ -42,12 +45,18 @@ internal sealed class PoolRun
     public void Run()
     {
         World.Trace(0, $"T {World.Options.IoTimeoutSeconds}, W {World.Options.WatchdogTimeoutSeconds}; {faults}; weakness: {World.Options.Weakness}");
-        var people = new PoolClient(World, volumes: 6, meanMilliseconds: World.Pace(500 << World.Choice.Pick(6, "how busy"))) { UsesVolumes = true };
+        var pause = World.Options.IsQuick ? 100 << World.Choice.Pick(4, "how busy") : World.Pace(500 << World.Choice.Pick(6, "how busy"));
+        var people = new PoolClient(World, volumes: 6, pause) { UsesVolumes = true };
         people.Begin();
         faults.Begin(faulty);
         if (World.Options.HasHeartbeats)
         {
             new NetworkCuts(World).Begin(faulty, meanSeconds: 40);
+        }
+
+        if (World.Options.IsQuick)
+        {
+            new FalseSuspicions(World, faulty).Begin();
         }
 
         World.RunFor(faulty);
@@ -68,7 +77,7 @@ internal sealed class PoolRun
     {
         // Whoever lost its lease or its machine joins first, at worst while its old life still counts, and then waits for the owner's.
         var slowest = World.Timing.FailoverBound + World.Timing.JoinHeld + TimeSpan.FromSeconds(20);
-        World.RunUntil(w => w.Leader is not null, 2 * slowest, "an SPM after all was healed");
+        World.RunUntil(w => w.Leader?.LeadingTerm is { Fence.Deposed: null }, 2 * slowest, "an SPM after all was healed");
         var before = World.Acknowledgements;
         var busy = new PoolClient(World, volumes: 1, meanMilliseconds: 100);
         busy.Begin();

@@ -20,6 +20,8 @@ internal sealed class PoolStats
 
     public int Refused { get; set; }
 
+    public int Fencings { get; set; }
+
     /// <summary>Away from an SPM that was cut off from the other hosts.</summary>
     public int RolesMoved { get; set; }
 
@@ -36,6 +38,8 @@ internal sealed class PoolStats
         ("a write of lvm2", ForeignWrites > 0),
         ("a header that landed late", world.Metadata.LateHeaders > 0),
         ("a guest that grew", Grown > 0),
+        .. world.Options.IsQuick
+            ? [("a deposed SPM", world.Metadata.InterimCommits > 0), ("a fenced host", Fencings > 0)] : Array.Empty<(string, bool)>(),
         .. world.Options.HasHeartbeats ? [("an SPM that was cut off from the others", RolesMoved > 0)] : Array.Empty<(string, bool)>(),
     ];
 }

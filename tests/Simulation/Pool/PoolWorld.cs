@@ -4,6 +4,7 @@ using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm.Terms;
 
 namespace OvirtSpm.Simulation.Pool;
 
@@ -29,7 +30,7 @@ internal sealed class PoolWorld : SimWorld
     {
         (Options, LateWritesMayLand) = (options, options.Weakness != PoolWeakness.None);
         var sectorSize = seed % 16 == 3 ? 4096 : 512;
-        var template = DomainTemplate.Of(sectorSize, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds);
+        var template = DomainTemplate.Of(sectorSize, options);
         Disk = new SimDisk(sectorSize, new SparseBytes(DomainTemplate.LunBytes, template), Scheduler, Choice);
         outside = new FormatLun(Disk);
         Domain = PoolDomain.OpenAsync(outside).GetAwaiter().GetResult();
@@ -103,12 +104,14 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>Its clocks stood still in the middle of its term, so nothing but the disk can tell it that this is over.</summary>
     public PoolHost? Unaware { get; set; }
 
-    public PoolHost? Leader => Hosts.FirstOrDefault(host => host.Pool is not null);
+    public PoolHost? Leader => Hosts.Where(host => host.Pool is not null).MaxBy(host => host.LeadingTerm?.Fence.Epoch);
 
     /// <summary>What our reader chooses now.</summary>
     public VolumeGroup Group => Metadata.Newest;
 
-    protected override string Replay => $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")} --trace";
+    protected override string Replay =>
+        $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")}"
+        + $"{(Options.IsQuick ? " --quick" : "")} --trace";
 
     /// <summary>A rate of things that happen once in so long in a world with T = 1 s: slower where T is longer, but not as much.</summary>
     public int Pace(int once) => once * (5 + (2 * Options.IoTimeoutSeconds)) / 7;
@@ -146,7 +149,8 @@ internal sealed class PoolWorld : SimWorld
             if (host.HasTerm)
             {
                 // After every event: fences are asked only where two hosts have a term at all.
-                if (other?.LeadingTerm is { } one && host.LeadingTerm is { } two && other != Unaware && host != Unaware)
+                if (other?.LeadingTerm is { } one && host.LeadingTerm is { } two && other != Unaware && host != Unaware
+                    && !HasDeposed(one, two) && !HasDeposed(two, one))
                 {
                     Fail($"Exclusion: host {other.Id} (epoch {one.Fence.Epoch}) and host {host.Id} (epoch {two.Fence.Epoch}) both may write");
                 }
@@ -162,6 +166,10 @@ internal sealed class PoolWorld : SimWorld
 
         return Failure is not null;
     }
+
+    /// <summary>R36, R37: the only terms that may overlap are an open one and an interim one after it.</summary>
+    private static bool HasDeposed(SpmTerm later, SpmTerm earlier) =>
+        earlier.Fence is { IsOpen: true, Deposed: null } && later.Fence.Deposed is not null && later.Fence.Epoch > earlier.Fence.Epoch;
 
     private void OnIssuing(PoolHost host, SimIo io)
     {

@@ -81,6 +81,7 @@ public sealed class RouteRoleTests
         Member POST /v1/peer-steps
         Admin POST /v1/hosts/{host}/wishes
         Admin POST /v1/hosts/{host}/confirm-dead
+        Operator POST /v1/hosts/{host}/fence
         Admin POST /v1/devices
         Admin POST /v1/space
         Admin POST /v1/guard

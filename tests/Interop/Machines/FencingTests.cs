@@ -1,0 +1,68 @@
+using OvirtSpm.Interop.Cli;
+using OvirtSpm.Interop.Nodes;
+
+namespace OvirtSpm.Interop.Machines;
+
+/// <summary>Debian's fence_ipmilan against a management controller that kills a machine.</summary>
+[Trait("suite", "cluster")]
+public sealed class FencingTests : IDisposable
+{
+    const string AtA = "--url http://10.9.0.1:7400", AtB = "--url http://10.9.0.2:7400";
+
+    readonly CliLun lun = CliLun.Of(40 * CliLun.Gib);
+    readonly string folder = Directory.CreateTempSubdirectory("spm-machines-").FullName;
+
+    public void Dispose()
+    {
+        lun.Dispose();
+        Directory.Delete(folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_disk_is_taken_only_from_a_host_that_is_silent_twice_and_verifiably_off()
+    {
+        await using var a = await SimulatedMachine.StartAsync("hosta", folder);
+        await using var b = await SimulatedMachine.StartAsync("hostb", folder);
+        await using var network = await SimulatedMachine.StartAsync("switch", folder);
+        await SimulatedMachine.ConnectAsync(network, (a, "10.9.0.1"), (b, "10.9.0.2"));
+        using var bmc = new SimulatedBmc(b, a, folder);
+        (await a.TypeAsync($"spm domain create --lun {lun.Path} --io-timeout 1 --watchdog-timeout 0")).Succeeded();
+        await a.StartNodeAsync($"spm node --lun {lun.Path} --host-id 1 --listen 10.9.0.1:7400");
+        await b.StartNodeAsync($"spm node --lun {lun.Path} --host-id 2 --listen 10.9.0.2:7400");
+        (await a.TypeAsync($"spm volume create --size 1G --alias db {AtA}")).Succeeded();
+        var socket = (await b.TypeAsync($"spm volume activate db --json {AtB}")).Succeeded().Json.GetProperty("socket").GetString();
+        (await b.TypeAsync($"qemu-io -f qcow2 'nbd+unix://?socket={socket}' -c 'write -P 7 0 1M'")).Succeeded();
+        (await a.TypeAsync($"spm host fence hostb --yes {AtA}")).Refused("no fence agent", "confirm-dead hostb");
+
+        // Only the node hangs: its machine still accepts connections.
+        await ConfigureAsync(a, SimulatedBmc.Options.Replace(SimulatedBmc.Password, "wrong-password", StringComparison.Ordinal));
+        (await b.TypeAsync("kill -STOP $(pidof spm)")).Succeeded();
+        await RefusedUntilAsync(a, "its machine answers");
+
+        await b.PlugAsync(false);
+        await RefusedUntilAsync(a, "fencing 'hostb' (host id 2) failed");
+        Assert.Empty(bmc.Switched);
+
+        await ConfigureAsync(a, SimulatedBmc.Options);
+        var doctor = await a.TypeAsync($$"""echo '{ "lun": "{{lun.Path}}" }' >/etc/spm/node.json; spm doctor {{AtA}}""");
+        Assert.Contains("the agent reports that 'hostb' is on", doctor.Output, StringComparison.Ordinal);
+        await NodeCluster.WaitAsync("the disk is active on hosta", async () =>
+            (await a.TypeAsync($"spm volume activate db {AtA}")).ExitCode == 0);
+        Assert.Equal(["off", "on"], bmc.Switched);
+        Assert.False(Path.Exists($"/proc/{b.Init}/ns/net"));
+        (await a.TypeAsync($"qemu-io -f qcow2 'nbd+unix://?socket={socket}' -c 'read -P 7 0 1M'")).Succeeded();
+        await NodeCluster.WaitAsync("the event", async () =>
+            (await a.TypeAsync($"spm events {AtA}")).Output.Contains("was fenced; volumes released: 1", StringComparison.Ordinal));
+        var told = a.Log + (await a.TypeAsync($"spm events {AtA}")).Output;
+        Assert.All([SimulatedBmc.Password, "wrong-password"], secret => Assert.DoesNotContain(secret, told, StringComparison.Ordinal));
+    }
+
+    static async Task ConfigureAsync(SimulatedMachine machine, string options) =>
+        (await machine.TypeAsync($"umask 77; mkdir -p /etc/spm/fence; echo '{options}' >/etc/spm/fence/hostb")).Succeeded();
+
+    static Task<TimeSpan> RefusedUntilAsync(SimulatedMachine machine, string logged) => NodeCluster.WaitAsync(logged, async () =>
+    {
+        (await machine.TypeAsync($"sleep 1; spm volume activate db {AtA}")).Refused("is active for writing on 'hostb'");
+        return machine.Log.Contains(logged, StringComparison.Ordinal);
+    });
+}

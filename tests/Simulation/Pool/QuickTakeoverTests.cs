@@ -1,0 +1,191 @@
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Simulation.Pool;
+
+/// <summary>Failover at the default timeouts, on the simulation's clock.</summary>
+public sealed class QuickTakeoverTests
+{
+    private static readonly PoolOptions Proven = new(3, IoTimeoutSeconds: 10, WatchdogTimeoutSeconds: 60) { HasWatchdog = true };
+    private static readonly PoolOptions Quick = Proven with { IsQuick = true };
+
+    public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void R33_a_killed_SPM_that_restarts_after_a_second_serves_within_four(ulong seed)
+    {
+        var world = Settled(Proven with { Hosts = seed % 2 == 0 ? 1 : 3 }, seed);
+        var spm = world.Leader!;
+        spm.Kill();
+        spm.RestartAfter(Seconds(1));
+        Serves(world, within: 4);
+    }
+
+    [Fact]
+    public void Others_take_over_as_soon_as_a_late_restart_begins_to_join()
+    {
+        var world = Settled(Proven, 1);
+        var spm = world.Leader!;
+        spm.Kill();
+        spm.RestartAfter(Seconds(35));
+        world.RunFor(Seconds(35));
+        Serves(world, within: 4);
+        Assert.False(spm.Node!.Membership.IsValid);
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_dead_SPM_is_deposed_within_six_seconds_and_the_interim_lasts_until_it_is_proven_dead(ulong seed)
+    {
+        var world = Settled(Quick, seed);
+        var (spm, diedAt) = (world.Leader!, world.Scheduler.Now);
+        spm.Reset();
+        Serves(world, within: 6);
+        Assert.Equal(spm.Id, world.Leader!.LeadingTerm!.Fence.Deposed);
+        Assert.Contains("interim", Ask(world, new CreateVolumeRequest($"{Guid.Empty}", null, 1 << 20, "cow", null))!.Message,
+            StringComparison.Ordinal);
+        world.RunUntil(IsFull, Seconds(146) - (world.Scheduler.Now - diedAt), "a full term");
+        Assert.True(world.Scheduler.Now - diedAt > world.Timing.HostDead - Seconds(1));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void An_SPM_that_stalls_at_a_write_of_a_commit_loses_nothing_and_resigns_when_it_resumes(int write)
+    {
+        var world = Settled(Quick, 1);
+        var spm = world.Leader!;
+        spm.Aim = new PoolAim(AimedAt.Commit, write, io =>
+        {
+            io.Held = Seconds(10);
+            world.Scheduler.After(TimeSpan.Zero, spm.Freeze);
+        });
+        new PoolClient(world, volumes: 8, meanMilliseconds: 100).Begin();
+        world.RunUntil(_ => spm.IsFrozen, Seconds(60), "a commit");
+        world.RunFor(Seconds(10));
+        Assert.Equal(spm.Id, world.Leader!.LeadingTerm!.Fence.Deposed);
+        var interim = world.Leader.LeadingTerm.Fence.Epoch;
+        spm.Thaw();
+        world.RunUntil(w => IsFull(w) && w.Leader!.LeadingTerm!.Fence.Epoch > interim, Seconds(3), "the end of the interim");
+        Assert.All(world.Metadata.Images, copy => Assert.True(copy.Group!.Epoch > interim));
+        Assert.Equal(6, world.Leader!.Node!.Membership.Terms.Announced!.PatienceSeconds);
+    }
+
+    [Fact]
+    public void The_patience_returns_to_three_seconds_an_hour_after_a_false_suspicion()
+    {
+        var world = Settled(Quick, 2, isBusy: false);
+        var spm = world.Leader!;
+        spm.Freeze();
+        world.RunFor(Seconds(6));
+        spm.Thaw();
+        world.RunFor(TimeSpan.FromMinutes(59));
+        Assert.Equal(6, world.Leader!.Node!.Membership.Terms.Announced!.PatienceSeconds);
+        world.RunFor(TimeSpan.FromMinutes(2));
+        Assert.Equal(3, world.Leader!.Node!.Membership.Terms.Announced!.PatienceSeconds);
+    }
+
+    [Theory]
+    [InlineData(60)]
+    [InlineData(200)]
+    public void Storage_that_stalls_for_all_hosts_gets_nobody_deposed_or_fenced(int seconds)
+    {
+        var world = Settled(Quick with { HasWatchdog = false }, 3);
+        Array.ForEach(world.Hosts, host => host.Path.Cut());
+        world.RunFor(Seconds(seconds));
+        Array.ForEach(world.Hosts, host => host.Path.Heal());
+        world.RunFor(Seconds(120));
+        Assert.True(IsFull(world));
+        Assert.Equal((0, 0), (world.Metadata.InterimCommits, world.Stats.Fencings));
+    }
+
+    [Fact]
+    public void R36_beside_an_earlier_release_no_term_is_deposed_and_the_status_says_why()
+    {
+        var (world, old) = Enumerable.Range(1, 3).Select(id => (World: Settled(Quick with { EarlierRelease = id }, 4), Id: id))
+            .First(one => one.World.Leader!.Id != one.Id);
+        var spm = world.Leader!;
+        Assert.Contains(spm.Node!.SpmRole!.Problems, problem =>
+            problem.Contains($"'host{old}' (host id {old}) runs an earlier release", StringComparison.Ordinal));
+        // An earlier release deposes nobody itself.
+        var earlier = world.Hosts[old - 1];
+        Assert.Null(Try(world, earlier, () => earlier.Node!.Membership.WishAsync(new(0, Maintenance: true))));
+        spm.Reset();
+        world.RunFor(Seconds(130));
+        Assert.Null(world.Leader);
+        world.RunUntil(IsFull, Seconds(35), "a proven takeover");
+    }
+
+    [Fact]
+    public void Setting_the_mode_takes_effect_in_a_new_term()
+    {
+        var world = Settled(Proven, 5);
+        foreach (var mode in new[] { "quick", "proven" })
+        {
+            Assert.Null(Ask(world, new SpaceRequest(Takeover: mode)));
+            world.RunFor(Seconds(3));
+            Assert.Equal(mode == "quick", world.Leader!.LeadingTerm!.Fence.IsOpen);
+        }
+        world.Leader!.Reset();
+        world.RunFor(Seconds(100));
+        Assert.Null(world.Leader);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void R38_a_disk_is_taken_from_a_host_that_is_off_and_never_from_one_whose_node_has_crashed(bool isOff)
+    {
+        var world = Settled(Quick, 6, isBusy: false);
+        var (spm, volume) = (world.Leader!, "11111111-0000-0000-0000-000000000001");
+        var victim = world.Hosts.First(host => host != spm);
+        Assert.Null(Ask(world, new CreateVolumeRequest(volume, null, 1 << 30, "cow", null)));
+        Assert.Null(Try(world, victim, () => victim.Activator!.ActivateAsync(volume, readOnly: false)));
+        ((Action)(isOff ? victim.Reset : victim.Kill))();
+        world.RunFor(Seconds(55));
+        Assert.NotNull(Try(world, spm, () => spm.Activator!.ActivateAsync(volume, readOnly: false)));
+        world.RunFor(Seconds(46));
+        // The simulated agent fails or lies one time in three.
+        var attempts = Enumerable.Range(0, 10).Select(_ => Try(world, spm, () => spm.Activator!.ActivateAsync(volume, readOnly: false)));
+        Assert.Equal((isOff, isOff ? 1 : 0), (attempts.Any(refusal => refusal is null), world.Stats.Fencings));
+    }
+
+    private static PoolWorld Settled(PoolOptions options, ulong seed, bool isBusy = true)
+    {
+        var world = new PoolWorld(options, seed);
+        world.RunUntil(IsFull, Seconds(60), "an SPM");
+        world.RunFor(Seconds(25) + TimeSpan.FromMilliseconds(world.Choice.Pick(20_500, "into the renewal interval")));
+        if (isBusy)
+        {
+            new PoolClient(world, volumes: 4, meanMilliseconds: 200).Begin();
+            world.RunUntil(w => w.Acknowledgements > 10, Seconds(60), "the first extends");
+        }
+        return world;
+    }
+
+    /// <summary>An extend is committed within so many seconds from now.</summary>
+    private static void Serves(PoolWorld world, int within)
+    {
+        var (volume, began) = (MetadataCheck.VolumesOf(world.Group).MinBy(lv => lv.SizeBytes)!, world.Scheduler.Now);
+        world.RunUntil(w => w.Leader is not null, Seconds(within), "an SPM");
+        Assert.Null(Ask(world, new ExtendVolumeRequest(volume.SizeBytes + 1, null, null, null) { Volume = volume.Name }));
+        Assert.InRange(world.Scheduler.Now - began, TimeSpan.Zero, Seconds(within));
+    }
+
+    private static Refusal? Ask<TReply>(PoolWorld world, IPoolRequest<TReply> request) =>
+        Try(world, world.Leader!, () => world.Leader!.Pool!.AskAsync(request));
+
+    private static Refusal? Try(PoolWorld world, PoolHost host, Func<Task> act)
+    {
+        Task? running = null;
+        host.Post(() => running = act());
+        world.RunUntil(_ => running is { IsCompleted: true }, Seconds(60), "an answer");
+        return running!.IsCompletedSuccessfully ? null : Assert.IsType<Refusal>(running.Exception!.InnerException);
+    }
+
+    private static bool IsFull(PoolWorld world) => world.Leader?.LeadingTerm is { Fence.Deposed: null };
+
+    private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
+}
