@@ -6,9 +6,11 @@ namespace OvirtSpm.Tools.Commands;
 /// <summary><c>spm bench …</c>: measured here and now, beside the peer in the same run.</summary>
 static class BenchVerbs
 {
-    public static Command Create() => new("bench", "Benchmark disks, extends, images, leases, snapshots, messages and large pools")
+    public static Command Create() => new("bench",
+        "Benchmark disks, extends, failover, images, leases, snapshots, messages and large pools")
     {
-        DiskBenchVerb.Create(), Extend(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), Live(), MessagesBenchVerb.Create(), PoolBenchVerb.Create(),
+        DiskBenchVerb.Create(), Extend(), FailoverBenchVerb.Create(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), Live(),
+        MessagesBenchVerb.Create(), PoolBenchVerb.Create(),
     };
 
     static Command Live()

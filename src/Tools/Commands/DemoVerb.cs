@@ -29,20 +29,29 @@ static class DemoVerb
             DefaultValueFactory = _ => "block",
         };
         kind.AcceptOnlyFromAmong("block", "file", "btrfs", "thin");
+        var takeover = new Option<string>("--takeover")
+        {
+            Description = "quick: use the default timeouts with quick takeover; proven: use short timeouts, and wait until the SPM is "
+                + "proven dead",
+        }.AcceptOnlyFromAmong("quick", "proven");
         var keep = new Option<string?>("--keep") { Description = "keep the LUN and the logs in this directory" };
         var json = new Option<bool>("--json") { Description = "print only the summary, as one line of JSON" };
         var verb = new Command("demo",
             "Run several nodes and two guests on this machine, kill the SPM, and verify the result with other tools.")
         {
-            hosts, seconds, kind, lun, keep, json,
+            hosts, seconds, kind, takeover, lun, keep, json,
         };
         verb.SetAction((parsed, stop) =>
         {
             var options = new DemoOptions(
                 parsed.GetValue(hosts), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(lun), parsed.GetValue(keep), parsed.GetValue(json))
             {
-                OnFiles = parsed.GetValue(kind) == "file",
+                OnFiles = parsed.GetValue(kind) == "file", IsQuick = parsed.GetValue(takeover) == "quick",
             };
+            if (options.IsQuick && parsed.GetValue(kind) != "block")
+            {
+                throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover or --kind.");
+            }
             return parsed.GetValue(kind) is "btrfs" or "thin" ? MachinesDemo.RunAsync(parsed.GetValue(kind)!, options, stop) : DemoRun.RunAsync(options.Validated(), stop);
         });
         return verb;

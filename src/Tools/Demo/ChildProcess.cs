@@ -28,6 +28,8 @@ sealed class ChildProcess(string name, Process process, ProcessIdentity identity
     /// <summary>Ends it now, as a power cut would.</summary>
     public void Kill() => identity.Signal(Native.SIGKILL);
 
+    public void Freeze() => identity.Signal(Native.SIGSTOP);
+
     /// <returns>False when it did not end in time and was killed.</returns>
     public async Task<bool> EndAsync(TimeSpan patience)
     {

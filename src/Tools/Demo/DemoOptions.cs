@@ -11,6 +11,9 @@ public sealed record DemoOptions(int Hosts, TimeSpan Writing, string? Lun, strin
     /// <summary>The domain is a directory instead of a LUN.</summary>
     public bool OnFiles { get; init; }
 
+    /// <summary>Default timeouts and quick takeover, instead of short timeouts.</summary>
+    public bool IsQuick { get; init; }
+
     public const int DefaultHosts = 3;
     public const int DefaultSeconds = 30;
 

@@ -13,6 +13,9 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
     /// <summary>The old SPM dies after this share of the writing time.</summary>
     const double KillAfter = 1.0 / 3;
 
+    /// <summary>A look at the last renewal, 3 s of silence, and the takeover.</summary>
+    const double QuickBoundSeconds = 6;
+
     static readonly LeaseTiming Demo = new(TimeSpan.FromSeconds(1), TimeSpan.Zero), Usual = new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
 
     static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(90), WritingPatience = TimeSpan.FromMinutes(3);
@@ -21,12 +24,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
 
     public async Task<(DemoSummary Summary, IReadOnlyList<string> Broken)> RunAsync(CancellationToken stop)
     {
-        view.Say($"demo timeouts: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} "
-            + $"s{(options.OnFiles ? "" : ", UNSAFE for data that matters")}");
-        view.Say(options.OnFiles ? "the default for a pool in a directory is 10 s: failover then takes up to "
-            + $"{new LeaseTiming(Usual.IoTimeout, TimeSpan.Zero).FailoverBound.TotalSeconds:0.#} s, and guests are not affected"
-            : $"the defaults for a pool are 10 s and a 60 s watchdog: failover then takes up to {Usual.FailoverBound.TotalSeconds:0.#} s, "
-                + "and guests that need space meanwhile are paused");
+        ExplainTimeouts();
         var lun = await CreateDomainAsync(stop);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var nodes = await Task.WhenAll(Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, lun, id, stop)));
@@ -38,7 +36,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         {
             await cluster.WaitForAsync("leader known to all hosts", Agreed, ElectionPatience, stop);
             view.Say($"{cluster.Leader!.Name} is the SPM, epoch {cluster.StatusOf(cluster.Leader)!.Epoch}");
-            var bound = cluster.StatusOf(cluster.Leader)!.FailoverBoundSeconds;
+            var bound = options.IsQuick ? QuickBoundSeconds : cluster.StatusOf(cluster.Leader)!.FailoverBoundSeconds;
             var killAfter = options.Writing * KillAfter;
             // A short --seconds must still leave guests writing when the next SPM comes.
             var paced = TimeSpan.FromSeconds(Math.Max(options.Writing.TotalSeconds, killAfter.TotalSeconds + bound + 3));
@@ -71,6 +69,21 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         }
     }
 
+    void ExplainTimeouts()
+    {
+        if (options.IsQuick)
+        {
+            view.Say("default timeouts with quick takeover: a silent SPM is deposed within seconds, and the guests use their headroom");
+            return;
+        }
+        view.Say($"demo timeouts: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} "
+            + $"s{(options.OnFiles ? "" : ", UNSAFE for data that matters")}");
+        view.Say(options.OnFiles ? "the default for a pool in a directory is 10 s: failover then takes up to "
+            + $"{new LeaseTiming(Usual.IoTimeout, TimeSpan.Zero).FailoverBound.TotalSeconds:0.#} s, and guests are not affected"
+            : $"the defaults for a pool are 10 s and a 60 s watchdog: failover then takes up to {Usual.FailoverBound.TotalSeconds:0.#} s, "
+                + "and guests that need space meanwhile are paused, unless the pool has --takeover quick");
+    }
+
     async Task<string> CreateDomainAsync(CancellationToken stop)
     {
         if (options.OnFiles)
@@ -84,8 +97,9 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             file.SetLength(LunBytes);
         }
         // The verb refuses a device that holds anything, and says what it found.
+        string[] settings = options.IsQuick ? ["--takeover", "quick"] : ["--io-timeout", "1", "--watchdog-timeout", "0"];
         var created = await children.RunAsync(
-            NodeProcess.ProgramPath, ["domain", "create", "--lun", lun, "--io-timeout", "1", "--watchdog-timeout", "0"], TimeSpan.FromMinutes(2), stop);
+            NodeProcess.ProgramPath, ["domain", "create", "--lun", lun, .. settings], TimeSpan.FromMinutes(2), stop);
         if (created.ExitCode != 0)
         {
             throw Refusal.Conflict($"{created.Words} The demo requires an empty LUN and never wipes one.");
@@ -135,6 +149,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             await Task.Delay(killAfter, stop);
             view.Say($"killing the SPM, {cluster.Leader?.Name} (SIGKILL); the guests keep writing");
             var failover = await Failover.RunAsync(cluster, board, stop);
+            failover = options.IsQuick && failover.Successor is not null ? failover with { BoundSeconds = QuickBoundSeconds } : failover;
             if (failover.Successor is not { } successor)
             {
                 throw Refusal.Unavailable(
