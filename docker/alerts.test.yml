@@ -156,3 +156,77 @@ tests:
       - expr: count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmEventsLost",host="hosta"}', value: 1 }]
+
+  - name: SpmInterim fires when the interim does not end
+    interval: 15s
+    input_series:
+      - { series: 'spm_interim{host="hosta"}', values: 0x3 1x40 }
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: SpmInterim
+        exp_alerts:
+          - exp_labels: { severity: warning, host: hosta }
+            exp_annotations:
+              summary: hosta is still the interim SPM
+              description: >-
+                The deposed SPM has neither stepped down nor been proven dead. Thin volumes are extended; other changes are refused.
+              runbook: docs/operating.md#quick-takeover
+
+  - name: SpmInterim is silent while a dead host is awaited
+    interval: 15s
+    input_series:
+      - { series: 'spm_interim{host="hosta"}', values: 0x3 1x10 0x30 }
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: SpmInterim
+        exp_alerts: []
+
+  - name: SpmHostFenced fires after a fencing
+    interval: 15s
+    input_series:
+      - { series: 'spm_events_total{host="hosta",kind="host-fenced"}', values: 0x3 1x40 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmHostFenced
+        exp_alerts:
+          - exp_labels: { severity: warning, host: hosta, kind: host-fenced }
+            exp_annotations:
+              summary: hosta has fenced a host
+              description: >-
+                The host was powered off, and its volumes were released. 'spm events' identifies it.
+              runbook: docs/operating.md#fencing
+
+  - name: SpmHostFenced is silent after a failed attempt
+    interval: 15s
+    input_series:
+      - { series: 'spm_events_total{host="hosta",kind="host-fenced"}', values: 0x43 }
+      - { series: 'spm_events_total{host="hosta",kind="fence-failed"}', values: 0x3 1x40 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmHostFenced
+        exp_alerts: []
+
+  - name: SpmFencingFails fires after a failed attempt
+    interval: 15s
+    input_series:
+      - { series: 'spm_events_total{host="hosta",kind="fence-failed"}', values: 0x3 1x40 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmFencingFails
+        exp_alerts:
+          - exp_labels: { severity: critical, host: hosta, kind: fence-failed }
+            exp_annotations:
+              summary: hosta could not fence a host
+              description: >-
+                That host's volumes stay blocked, so its guests cannot be restarted. 'spm events' shows the reason.
+              runbook: docs/operating.md#fencing
+
+  - name: SpmFencingFails is silent after a fencing
+    interval: 15s
+    input_series:
+      - { series: 'spm_events_total{host="hosta",kind="host-fenced"}', values: 0x3 1x40 }
+      - { series: 'spm_events_total{host="hosta",kind="fence-failed"}', values: 0x43 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmFencingFails
+        exp_alerts: []

@@ -101,6 +101,34 @@ groups:
             {{ or $labels.host $labels.instance }} shows the reason.
           runbook: docs/operating.md#extend-requests-fail
 
+      - alert: SpmInterim
+        expr: spm_interim == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.host $labels.instance }} is still the interim SPM"
+          description: >-
+            The deposed SPM has neither stepped down nor been proven dead. Thin volumes are extended; other changes are refused.
+          runbook: docs/operating.md#quick-takeover
+
+      - alert: SpmHostFenced
+        expr: increase(spm_events_total{kind="host-fenced"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.host $labels.instance }} has fenced a host"
+          description: >-
+            The host was powered off, and its volumes were released. 'spm events' identifies it.
+          runbook: docs/operating.md#fencing
+
+      - alert: SpmFencingFails
+        expr: increase(spm_events_total{kind="fence-failed"}[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ or $labels.host $labels.instance }} could not fence a host"
+          description: >-
+            That host's volumes stay blocked, so its guests cannot be restarted. 'spm events' shows the reason.
+          runbook: docs/operating.md#fencing
+
       - alert: SpmNoWatchdog
         expr: spm_watchdog_unsafe == 1
         for: 15m
