@@ -28,10 +28,11 @@ public sealed class CliKillTests
                 var uuid = Guid.NewGuid().ToString();
                 string[] create = ["volume", "create", "--lun", lun.Path, "--size", "1G", "--uuid", uuid, "--format", round % 2 == 0 ? "cow" : "raw"];
                 // Two of five anywhere in its life, the joining that is most of it included; three while it holds the SPM lease.
+                // The first of each kind hits however fast the machine is: a join takes 2 s, and the other kill comes at once.
                 var version = SpmLease(lun, layout).LeaseVersion;
                 var (seen, longest) = round % 5 < 2
-                    ? ((Func<bool>)(() => true), 3.0)
-                    : (() => SpmLease(lun, layout) is { Timestamp: not 0 } lease && lease.LeaseVersion > version, 0.8);
+                    ? ((Func<bool>)(() => true), round == 0 ? 1.9 : 3.0)
+                    : (() => SpmLease(lun, layout) is { Timestamp: not 0 } lease && lease.LeaseVersion > version, (round - 2) * 0.4);
                 if (await CliSpm.KillAsync(seen, TimeSpan.FromSeconds(random.NextDouble() * longest), create))
                 {
                     Interlocked.Increment(ref killed);

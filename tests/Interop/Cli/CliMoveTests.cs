@@ -62,9 +62,10 @@ public sealed class CliMoveTests
                 var (here, there) = round % 2 == 0 ? (one, two) : (two, one);
                 var version = SpmLease(there, layout).LeaseVersion;
                 // From when it has both domains: what comes before is joining, which other tests kill.
+                // The first kill comes at once, so that it hits however fast the machine is.
                 if (await CliSpm.KillAsync(
                     () => SpmLease(there, layout) is { Timestamp: not 0 } lease && lease.LeaseVersion > version,
-                    TimeSpan.FromSeconds(random.NextDouble() * 2.5), "volume", "move", uuid, "--lun", here.Path, "--to-lun", there.Path))
+                    TimeSpan.FromSeconds(random.NextDouble() * round), "volume", "move", uuid, "--lun", here.Path, "--to-lun", there.Path))
                 {
                     Interlocked.Increment(ref killed);
                 }
