@@ -47,7 +47,7 @@ public sealed record ConfirmDeadRequest(string Name);
 public sealed record ConfirmDeadReply(int HostId, string Name, IReadOnlyList<int> Cleared, int Repaired);
 
 /// <summary>Power a host off through its fence agent, and release the volumes that were active on it.</summary>
-/// <param name="Force">Also if the host shows signs of life. Without it, the host must be silent on both the storage and the network.</param>
+/// <param name="Force">Also if the host is not silent on both the storage and the network.</param>
 public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<FenceHostReply>
 {
     /// <summary>Its name or host id.</summary>

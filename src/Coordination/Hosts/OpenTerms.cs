@@ -47,7 +47,8 @@ sealed class OpenTerms(Membership membership)
         await WriteAsync(fence, announced = announced!.WithPatience(wasFalselySuspected, now) with { IsOpen = true });
     }
 
-    public ValueTask<DeposedOwner> JudgeAsync(OpenTerm term) => membership.SpmLease!.JudgeDeposedAsync(term.Host, term.Generation, term.Epoch);
+    public ValueTask<DeposedOwner> JudgeAsync(OpenTerm term) =>
+        membership.SpmLease!.JudgeDeposedAsync(term.Host, term.Generation, term.Epoch);
 
     /// <summary>R36: finds a host that could become SPM without sparing a deposed one.</summary>
     /// <param name="afresh">Reads the lockspace instead of trusting the last renewal.</param>

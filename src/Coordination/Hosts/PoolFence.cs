@@ -97,7 +97,7 @@ public sealed class PoolFence(
         if (Deposed is { } host)
         {
             throw Refusal.NotLeader($"the SPM is interim until its predecessor, host id {host}, has stepped down or is proven dead. "
-                + "It only extends thin volumes and fences hosts; nothing was changed. Try again when 'spm status' no longer reports this.");
+                + "It only extends thin volumes and fences hosts; nothing was changed. See 'spm status', and try again later.");
         }
     }
 

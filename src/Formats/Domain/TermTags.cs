@@ -52,7 +52,8 @@ public sealed record TermTags(OpenTerm? Open, SparedPlaces? Spared)
     private static long[] Numbers(IEnumerable<string> tags, string prefix)
     {
         var parts = tags.FirstOrDefault(tag => tag.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..].Split('_') ?? [];
-        long[] numbers = [.. parts.Select(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : -1)];
+        long[] numbers =
+            [.. parts.Select(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : -1)];
         return numbers.Contains(-1) ? [] : numbers;
     }
 }

@@ -187,5 +187,6 @@ public sealed partial class ResourceLease
     /// <param name="Vote">Our vote as it stands on disk.</param>
     /// <param name="Generation">Of the host id under which it is held.</param>
     /// <param name="IsGivenBack">Giving it back has begun and may have got half-way: for rivals it may be free, so for us it is not ours.</param>
-    private sealed record Holding(LeaderRecord Leader, BallotBlock Vote, ulong Generation, bool IsGivenBack = false, bool MayBeDeposed = false);
+    private sealed record Holding(
+        LeaderRecord Leader, BallotBlock Vote, ulong Generation, bool IsGivenBack = false, bool MayBeDeposed = false);
 }

@@ -100,7 +100,8 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or DecoderFallbackException)
         {
-            throw Refusal.Unavailable($"{path} cannot be read: {(failed is DecoderFallbackException ? "it is not UTF-8" : failed.Message)}");
+            throw Refusal.Unavailable(
+                $"{path} cannot be read: {(failed is DecoderFallbackException ? "it is not UTF-8" : failed.Message)}");
         }
     }
 

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Monitor.Watermark;
 
-/// <summary>How fast a guest has consumed new space, averaged over at least 5 s: a short burst is no reason to allocate far ahead.</summary>
+/// <summary>How fast a guest has consumed new space, averaged over at least 5 s: a burst is no reason to allocate far ahead.</summary>
 /// <param name="floorBytes">
 /// The allocation when the watch began. QEMU counts its highest write from 0, so below this a jump may be a write to old clusters.
 /// </param>

@@ -74,8 +74,8 @@ sealed class NodeService : INodeService
             node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
             node.Volumes.Multipaths,
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
-            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false, Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
-            DeposedHostId: term?.Fence.Deposed);
+            silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
+            Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath, DeposedHostId: term?.Fence.Deposed);
     }
 
     public async Task<IReadOnlyList<HostReply>> HostsAsync()

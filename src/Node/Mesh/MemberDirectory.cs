@@ -151,8 +151,8 @@ sealed class MemberDirectory(
         {
             MemberRecord? written = null;
             await membership.PublishMemberAsync(sequence => written = new MemberRecord(
-                ground.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached, NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded,
-                SparesDeposed: true));
+                ground.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached,
+                NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true));
             if (written is not null)
             {
                 lock (gate)

@@ -91,7 +91,8 @@ sealed partial class SpmRole
         Role = RoleName.Leading;
         TellLook();
         pool.Begun();
-        log.Say($"{(begun.Fence.Deposed is null ? "" : "interim ")}SPM with epoch {epoch}{(begun.Seqno is { } seqno ? $", seqno {seqno}" : "")}");
+        log.Say($"{(begun.Fence.Deposed is null ? "" : "interim ")}SPM with epoch {epoch}"
+            + $"{(begun.Seqno is { } seqno ? $", seqno {seqno}" : "")}");
         NoteTerm(epoch, begun.Fence.Deposed is not null);
         problems.Clear();
         isolation.BeginTerm(Now, epoch);
@@ -185,8 +186,8 @@ sealed partial class SpmRole
         {
             var host = membership.Keeper?.Hosts.Find(seen.OwnerId);
             var silent = host is { } known && known.Generation == seen.Generation ? Now - known.Since : (TimeSpan?)null;
-            if (FormerTerm.Describe(seen, KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name), silent, heard, isInterim)
-                is { } before)
+            var owner = KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name);
+            if (FormerTerm.Describe(seen, owner, silent, heard, isInterim) is { } before)
             {
                 History.Note(before);
             }

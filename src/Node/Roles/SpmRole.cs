@@ -219,10 +219,10 @@ sealed partial class SpmRole(
             couldSince = (seen.LeaseVersion, Now);
         }
         var wishes = isolation.IsUntaken(seen.LeaseVersion) ? membership.Wishes with { Maintenance = false } : membership.Wishes;
+        var best = succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId);
         var wait = ElectionDelay.Wait(
             membership.Identity.HostId, seen.LeaseVersion, heard, wishes, pace.Deference,
-            succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId)?.Preference ?? 0,
-            health?.Illness is not null || isolation.IsCutOff);
+            best?.Preference ?? 0, health?.Illness is not null || isolation.IsCutOff);
         return wait is { } time && Now - couldSince.Value.At >= time;
     }
 

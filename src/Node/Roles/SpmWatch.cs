@@ -43,7 +43,8 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
                 IsOpen = term is { IsOpen: true } && term.Epoch == seen.LeaseVersion;
             }
             return IsOpen && silence >= TimeSpan.FromSeconds(term!.PatienceSeconds)
-                && await membership.Terms.FindObstacleAsync(seen.OwnerId, afresh: true) is null ? SpmCondition.Suspected : SpmCondition.Stays;
+                && await membership.Terms.FindObstacleAsync(seen.OwnerId, afresh: true) is null
+                ? SpmCondition.Suspected : SpmCondition.Stays;
         }
         catch (IOException)
         {

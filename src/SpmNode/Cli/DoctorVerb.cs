@@ -21,7 +21,8 @@ static class DoctorVerb
             try
             {
                 var options = NodeSettings.Read(parsed, parsed.GetValue(config));
-                findings.AddRange([.. await MachineCheck.RunAsync(options, StorageKinds.Find), .. await FenceCheck.RunAsync(options, node)]);
+                findings.AddRange(await MachineCheck.RunAsync(options, StorageKinds.Find));
+                findings.AddRange(await FenceCheck.RunAsync(options, node));
             }
             catch (Refusal wrong)
             {

@@ -40,7 +40,8 @@ static class FenceCheck
         {
             var own = (await node.StatusAsync()).HostId;
             return (await node.HostsAsync())
-                .Where(host => host is { Kind: "node", State: not "free", Url.Length: > 0 } && host.HostId != own).Select(host => host.Name);
+                .Where(host => host is { Kind: "node", State: not "free", Url.Length: > 0 } && host.HostId != own)
+                .Select(host => host.Name);
         }
         catch (Refusal)
         {

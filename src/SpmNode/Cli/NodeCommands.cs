@@ -57,8 +57,8 @@ static class NodeCommands
                 .. status.Url is { } own ? [["address", own + (status.OwnHostOnly ? " (for this host only)" : "")]] : Array.Empty<string[]>(),
                 ["role", Role(status.Role) + (status.Epoch is { } epoch ? $", epoch {epoch}" : "")],
                 ["lease margin", $"{status.LeaseMarginSeconds:0.0} s"],
-                ["SPM", status.LeaderId is { } leader ? $"{status.LeaderName ?? "?"} (host id {leader}) {status.LeaderUrl}{Silence(status)}{interim}"
-                    : "none at the moment"],
+                ["SPM", status.LeaderId is { } leader
+                    ? $"{status.LeaderName ?? "?"} (host id {leader}) {status.LeaderUrl}{Silence(status)}{interim}" : "none at the moment"],
                 .. known is { } space ? SpaceVerb.Rows(space)
                     : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : "unknown: the storage is not responding"]],
                 ["timeouts", $"T = {status.IoTimeoutSeconds:0} s, W = {status.WatchdogTimeoutSeconds:0} s: failover at most {status.FailoverBoundSeconds:0.#} s"],
@@ -69,6 +69,9 @@ static class NodeCommands
                     + $"I/O is queued {(lun.QueueSeconds is { } wait ? $"{wait:0} s" : "for an unknown time")}" }),
                 ["commits", $"{status.Commits}, containing {status.CommittedRequests} requests"],
                 .. Active(status),
+                .. domain is { Space.Takeover: not null, HasOpenTerm: false } && status.LeaderId is not null
+                    ? [["warning", "quick takeover is suspended: the SPM runs an earlier release, or has yet to start a new term"]]
+                    : Array.Empty<string[]>(),
                 .. status.Warnings.Select(w => new[] { "warning", w }),
             ]);
         });

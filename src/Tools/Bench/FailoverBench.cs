@@ -43,8 +43,8 @@ static class FailoverBench
         return
         [
             .. samples.GroupBy(sample => (sample.Pool.Takeover, sample.What, sample.Unit), sample => sample.Value).Select(one =>
-                new FailoverFigure(
-                    one.Key.Takeover, one.Key.What, one.Key.Unit, Percentile.Of([.. one], 0.5)!.Value, Math.Round(one.Max(), 3), one.Count())),
+                new FailoverFigure(one.Key.Takeover, one.Key.What, one.Key.Unit,
+                    Percentile.Of([.. one], 0.5)!.Value, Math.Round(one.Max(), 3), one.Count())),
         ];
     }
 }

@@ -35,7 +35,8 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
         await SettleAsync();
     }
 
-    public Task ExtendAsync() => follower!.AskAsync(new ExtendVolumeRequest(sizeBytes += ExtentBytes, null, null, null) { Volume = volume });
+    public Task ExtendAsync() =>
+        follower!.AskAsync(new ExtendVolumeRequest(sizeBytes += ExtentBytes, null, null, null) { Volume = volume });
 
     /// <returns>The time from the kill to the next extend.</returns>
     public async Task<TimeSpan> CrashAsync()

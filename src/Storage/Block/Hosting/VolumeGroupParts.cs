@@ -63,7 +63,9 @@ static class VolumeGroupParts
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
-        var volumes = new VolumeGroupHost(domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice, Counters(node, domain, space), log)
+        var volumes = new VolumeGroupHost(
+            domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
+            Counters(node, domain, space), log)
         {
             Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members),
         };

@@ -10,8 +10,8 @@ namespace OvirtSpm.Storage.Block.Setup;
 /// <param name="Lun">Null only for the first host.</param>
 /// <param name="Address">At which other hosts find this one, with a port or without.</param>
 /// <param name="Config">Where the settings go.</param>
-sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config, int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 60,
-    bool IsQuickTakeover = false);
+sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
+    int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 60, bool IsQuickTakeover = false);
 
 /// <summary>Everything that makes this machine a host of a pool, first as words, then as deeds.</summary>
 /// <param name="Lun">As this host opens it.</param>
@@ -75,10 +75,8 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         if (Domain is null)
         {
             using var lun = LunAccess.OpenLun(Lun, readOnly: false, Choice.SectorSize);
-            var made = await LunAccess.Creator(lun).CreateAsync(new DomainOptions(Guid.NewGuid(), "", Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds)
-            {
-                IsQuickTakeover = Choice.IsQuickTakeover,
-            });
+            var options = new DomainOptions(Guid.NewGuid(), "", Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds);
+            var made = await LunAccess.Creator(lun).CreateAsync(options with { IsQuickTakeover = Choice.IsQuickTakeover });
             tell($"created domain {made.Uuid}");
         }
         if (Lvm is HostPlan.Change change)

@@ -29,8 +29,8 @@ sealed class BlockStoragePool : LeadingPool
     volatile SeenWarnings? warnings;
 
     public BlockStoragePool(
-        SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock, PoolCounters counters, ILogger log,
-        IHostFence? power = null)
+        SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock,
+        PoolCounters counters, ILogger log, IHostFence? power = null)
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);

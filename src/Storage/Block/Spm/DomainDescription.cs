@@ -8,6 +8,7 @@ static class DomainDescription
     public static async Task<DomainReply> DescribeAsync(DomainView view)
     {
         var (domain, group) = (view.Domain, view.Group);
+        var term = TermTags.Parse(group.Tags, group.Epoch);
         return new DomainReply(
             domain.Uuid.ToString(), domain.Lun.Path, group.Uuid.ToString(), domain.Lun.SizeBytes, group.TotalExtents * group.ExtentSizeBytes,
             domain.Devices.FreeExtents(group) * group.ExtentSizeBytes, group.ExtentSizeBytes, domain.Lun.SectorSize, domain.Tags.IoTimeoutSeconds,
@@ -15,7 +16,7 @@ static class DomainDescription
             SpaceDescription.Describe(SpaceRules.Of(view)), domain.Description.Description is { Length: > 0 } text ? text : null, domain.Timing.FailoverBound.TotalSeconds,
             [.. group.PhysicalVolumes.Skip(1).Select(pv => new DomainDeviceReply(pv.DeviceHint, pv.ExtentCount * group.ExtentSizeBytes, domain.Devices.Sees(pv)))],
             await LargerAsync(view),
-            DeposedHostId: TermTags.Parse(group.Tags, group.Epoch) is { Spared: not null, Open: { } open } ? open.Host : null);
+            DeposedHostId: term.Spared is null ? null : term.Open?.Host, HasOpenTerm: term.Open is not null);
     }
 
     static async Task<IReadOnlyList<DomainDeviceReply>> LargerAsync(DomainView view)
