@@ -63,7 +63,7 @@ public class SanlockTests
         var (keeper, lease) = Host(area, 1, "machine-one");
         (area.Reads, area.Writes) = (0, 0);
         await keeper.JoinAsync(CancellationToken.None);
-        Assert.Equal((2, 1), (area.Reads, area.Writes));
+        Assert.Equal((3, 1), (area.Reads, area.Writes));
         (area.Reads, area.Writes) = (0, 0);
         Assert.IsType<AcquireOutcome.Acquired>(await lease.AcquireAsync(new(), CancellationToken.None));
         Assert.Equal((3, 3), (area.Reads, area.Writes));

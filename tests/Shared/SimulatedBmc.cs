@@ -1,8 +1,8 @@
 using System.Diagnostics;
 
-namespace OvirtSpm.Interop.Machines;
+namespace OvirtSpm.Tests.Shared;
 
-/// <summary>OpenIPMI's simulated management controller, with the power switch of a <see cref="SimulatedMachine"/>.</summary>
+/// <summary>OpenIPMI's simulated management controller, whose power switch kills a simulated or virtual machine.</summary>
 sealed class SimulatedBmc : IDisposable
 {
     public const string Password = "b0rrowed-time";
@@ -12,18 +12,19 @@ sealed class SimulatedBmc : IDisposable
     readonly Process simulator;
     readonly string switched;
 
-    /// <param name="network">The controller listens on this machine's loopback interface.</param>
-    public SimulatedBmc(SimulatedMachine controlled, SimulatedMachine network, string folder)
+    /// <param name="controlled">The id of the process with which the machine dies.</param>
+    /// <param name="network">The controller listens on the loopback interface of the process with this id.</param>
+    public SimulatedBmc(string controlled, string network, string folder)
     {
-        Assert.SkipUnless(Cli.CliTool.Exists("ipmi_sim") && Cli.CliTool.Exists("ipmitool") && File.Exists("/usr/sbin/fence_ipmilan"),
+        Assert.SkipUnless(File.Exists("/usr/bin/ipmi_sim") && File.Exists("/usr/bin/ipmitool") && File.Exists("/usr/sbin/fence_ipmilan"),
             "ipmi_sim, ipmitool, fence_ipmilan: to fence a machine (Debian: openipmi, ipmitool, fence-agents)");
         switched = Path.Combine(folder, "switched");
         var (chassis, lan, commands) = (Path.Combine(folder, "chassis"), Path.Combine(folder, "lan.conf"), Path.Combine(folder, "bmc.emu"));
         File.WriteAllText(chassis, $"""
             #!/bin/sh
             case "$*" in
-                'get power') [ -e /proc/{controlled.Init}/ns/net ] || grep -qs on {switched} && echo power:1 || echo power:0 ;;
-                'set power 0') echo off >>{switched}; kill -9 {controlled.Init} ;;
+                'get power') [ -e /proc/{controlled}/ns/net ] || grep -qs on {switched} && echo power:1 || echo power:0 ;;
+                'set power 0') echo off >>{switched}; kill -9 {controlled} ;;
                 'set power 1') echo on >>{switched} ;;
             esac
 
@@ -44,7 +45,7 @@ sealed class SimulatedBmc : IDisposable
             """);
         File.WriteAllText(commands, "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n");
         simulator = Process.Start(new ProcessStartInfo(
-            "nsenter", ["-t", network.Init, "-n", "ipmi_sim", "-n", "-c", lan, "-f", commands, "-s", folder])
+            "nsenter", ["-t", network, "-n", "ipmi_sim", "-n", "-c", lan, "-f", commands, "-s", folder])
         {
             RedirectStandardOutput = true,
         })!;

@@ -1,5 +1,6 @@
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
+using OvirtSpm.Tests.Shared;
 
 namespace OvirtSpm.Interop.Machines;
 
@@ -25,7 +26,7 @@ public sealed class FencingTests : IDisposable
         await using var b = await SimulatedMachine.StartAsync("hostb", folder);
         await using var network = await SimulatedMachine.StartAsync("switch", folder);
         await SimulatedMachine.ConnectAsync(network, (a, "10.9.0.1"), (b, "10.9.0.2"));
-        using var bmc = new SimulatedBmc(b, a, folder);
+        using var bmc = new SimulatedBmc(b.Init, a.Init, folder);
         (await a.TypeAsync($"spm domain create --lun {lun.Path} --io-timeout 1 --watchdog-timeout 0")).Succeeded();
         await a.StartNodeAsync($"spm node --lun {lun.Path} --host-id 1 --listen 10.9.0.1:7400");
         await b.StartNodeAsync($"spm node --lun {lun.Path} --host-id 2 --listen 10.9.0.2:7400");

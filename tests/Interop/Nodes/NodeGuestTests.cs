@@ -134,9 +134,9 @@ public sealed class NodeGuestTests
         NodeCluster.Report($"{latencies.Count} extends by threshold, ms: p50 {latencies[latencies.Count / 2]:0.0} max {latencies[^1]:0.0}");
         var growth = (await node.Client.AskAsync(new GetVolumeRequest($"{volume}"))).Growth!;
         Assert.True(growth.BytesPerSecond > 0 && growth.LatencySeconds > 0, $"{growth}");
-        Assert.Equal(Math.Max(growth.AwaitedBytes, growth.MinimumWatermarkBytes), growth.WatermarkBytes);
+        Assert.Equal(new[] { growth.AwaitedBytes, growth.MinimumWatermarkBytes, growth.HeadroomBytes }.Max(), growth.WatermarkBytes);
         var said = await cluster.SpmAsync("volume", "info", $"{volume}", "--url", node.Url);
-        Assert.Matches(@"watermark +\S+ MiB \(\d+ bytes\) = max\(4 × ", said.Output);
+        Assert.Matches(@"watermark +\S+ [MG]iB \(\d+ bytes\) = max\(4 × ", said.Output);
         Assert.Contains("measured: highest write", said.Output, StringComparison.Ordinal);
         await guest.ReadBackAsync(0, Blocks);
         Assert.Equal(0, (await cluster.SpmAsync("guest", "forget", "g1", "--url", node.Url)).ExitCode);

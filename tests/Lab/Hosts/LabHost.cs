@@ -43,6 +43,9 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
 
     public bool IsOn => !_process.HasExited;
 
+    /// <summary>Of its QEMU.</summary>
+    public int Pid => _process.Pid;
+
     /// <summary>What its kernel wrote to the serial line.</summary>
     public string SerialLog => File.ReadAllText(_run.Log(Name));
 

@@ -14,6 +14,9 @@ internal sealed class LabNetwork
 
     private LabNetwork(ChildProcess? holder) => _holder = holder;
 
+    /// <summary>The id of a process in the namespace; null without root.</summary>
+    public int? Holder => _holder?.Pid;
+
     public static async Task<LabNetwork> CreateAsync(LabRun run)
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/dev/net/tun"))

@@ -183,7 +183,8 @@ internal sealed class MetadataCheck
         }
         // The one commit that a predecessor had under way may land between the takeover's reading and its header: R3 left room for it.
         else if (version.Epoch > newest.Epoch && !landedBefore.Contains(version)
-            && version.Seqno + (world.LateWritesMayLand || IsInterim(landed) ? 1u : 0) < newest.Seqno + (2 * (version.Epoch - newest.Epoch)))
+            && version.Seqno + (world.LateWritesMayLand || IsInterim(landed) ? 1u : 0)
+                < newest.Seqno + (2 * (version.Epoch - newest.Epoch)))
         {
             world.Fail($"Lineage, R3: {version} follows {newest}, so a late commit of epoch {newest.Epoch} could have the same seqno");
         }

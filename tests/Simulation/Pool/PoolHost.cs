@@ -271,7 +271,8 @@ internal sealed class PoolHost
             _ => throw new IOException("no monitors here"), _ => null, growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, clock,
             new MonitorInstruments(meter), Log);
         var volumes = new VolumeGroupHost(
-            domain, membership, maps, activator, guestService, growth, new SimImager(world, lun), clock, world.Choice, new PoolCounters(), Log)
+            domain, membership, maps, activator, guestService, growth, new SimImager(world, lun), clock, world.Choice,
+            new PoolCounters(), Log)
         {
             Power = new SimFence(world, this, clock),
         };
