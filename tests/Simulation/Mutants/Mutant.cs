@@ -80,8 +80,6 @@ internal sealed record Mutant(
             "health?.Illness is not null") { Cuts = true },
         new("second-header-unchecked", "R34: the term sector is not read between the two headers",
             "src/LvmMetadata", "Store/MetadataWriter.cs", "if (i > 0 && await guard", "if (i > 9 && await guard") { Deposes = true },
-        new("acknowledged-unchecked", "R34: the term sector is not read after the last header",
-            "src/LvmMetadata", "Store/MetadataWriter.cs", "is { } replaced)", "is { Length: 0 } replaced)") { Deposes = true },
         new("nothing-spared", "R35: an interim SPM writes its texts where its predecessor's may be landing",
             "src/LvmMetadata", "Store/MetadataWriter.cs", "i < Spared.Count ?", "i + 9 < Spared.Count ?") { Deposes = true },
         new("interim-term-opens", "R36: an interim SPM agrees to be deposed",

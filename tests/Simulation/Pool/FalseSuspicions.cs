@@ -73,6 +73,23 @@ internal sealed class FalseSuspicions(PoolWorld world, TimeSpan until)
         if (world.Scheduler.Now < until && host is { IsUp: true, IsFrozen: false, Path.IsDown: false })
         {
             PoolStrike.At(world, host, fault, length);
+            world.Scheduler.After(TimeSpan.FromSeconds(4.5), Churn);
+        }
+    }
+
+    /// <summary>R35: the interim SPM of a busy pool goes round the ring. A tag stands in for its many extends.</summary>
+    private void Churn()
+    {
+        if (world.Leader is { LeadingTerm: { Fence.Deposed: not null } term } spm && world.Choice.Pick(3, "a busy interim") == 0)
+        {
+            spm.Post(async () =>
+            {
+                for (var commit = 0; commit < 40; commit++)
+                {
+                    await term.Worker.SubmitAsync("churn", draft =>
+                        draft.Tags.Contains("churn") ? draft.ChangeVgTags(["churn"], []) : draft.ChangeVgTags([], ["churn"]));
+                }
+            });
         }
     }
 
