@@ -1,5 +1,6 @@
 using LvmMetadata.Tests.Support;
 using OvirtSpm.LvmMetadata;
+using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
 
 namespace LvmMetadata.Tests;
@@ -19,6 +20,36 @@ public sealed class DeposedWriterTests
         pv.Journal.Clear();
         Assert.IsType(outcome, await store.CommitAsync(Lab.Create(store.Current, "new", 2), new DeposedAfter(reads), "create"));
         Assert.Equal(Texts + headers, pv.Journal.Count(io => io.Kind == PvIoKind.Write));
+    }
+
+    [Theory]
+    [InlineData(5000)]
+    [InlineData(1 << 20)]
+    [InlineData(7 << 20)]
+    public void R35_three_takeovers_from_one_text_write_to_different_places_whichever_of_them_are_interim(int size)
+    {
+        var ring = new MetadataRing(128 << 20, 512);
+        for (var at = ring.FirstBytes; at + size <= ring.LastBytes; at += 61 * ring.Alignment)
+        {
+            var (live, spared) = (new TextLocation(at, size, 1, 0), ring.Spare(at, size));
+            RingPiece First(int epoch, bool isInterim)
+            {
+                var place = ring.Next(live, size, (ulong)epoch, isInterim ? spared : [])!.Value;
+                return new(place, place + size);
+            }
+
+            foreach (var epoch in Enumerable.Range(2, 8))
+            {
+                Assert.DoesNotContain(spared, First(epoch, true).Overlaps);
+                foreach (var (later, isFirstInterim, isLaterInterim) in
+                    from step in Enumerable.Range(1, 2)
+                    from kinds in Enumerable.Range(0, 4)
+                    select (epoch + step, kinds > 1, kinds % 2 == 1))
+                {
+                    Assert.False(First(epoch, isFirstInterim).Overlaps(First(later, isLaterInterim)), $"at {at}, epochs {epoch}, {later}");
+                }
+            }
+        }
     }
 
     /// <param name="reads">How many reads of the term sector still find this term.</param>

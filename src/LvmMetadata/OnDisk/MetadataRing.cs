@@ -55,7 +55,7 @@ public readonly record struct MetadataRing
         if (live is not { IsEmpty: false, IsIgnored: false } text)
         {
             // R4: a predecessor that saw the same emptiness begins at the front.
-            return takeover is { } number ? TurnOf(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes), .. spared])
+            return takeover is { } number ? TurnOf(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)], spared)
                 : Fits(FirstBytes, needed, spared) ? FirstBytes : null;
         }
         Span<RingPiece> taken = stackalloc RingPiece[4 + spared.Length];
@@ -77,7 +77,7 @@ public readonly record struct MetadataRing
         }
         spared.CopyTo(taken[count..]);
         var forbidden = taken[..(count + spared.Length)];
-        if (takeover is { } epoch && TurnOf(epoch, needed, forbidden) is { } turn)
+        if (takeover is { } epoch && TurnOf(epoch, needed, taken[..count], spared) is { } turn)
         {
             return turn;
         }
@@ -107,12 +107,14 @@ public readonly record struct MetadataRing
     /// <remarks>
     /// Two takeovers may begin from the same live text: the first one's text is still queued when the second writes. In the same place
     /// it would tear the second's text, which is live by then.
+    /// R35: only one of the two may be interim. So the slots do not depend on what is spared, and an interim SPM, which has fewer
+    /// to choose from, writes at the end of its slot.
     /// </remarks>
-    private long? TurnOf(ulong epoch, long needed, ReadOnlySpan<RingPiece> forbidden)
+    private long? TurnOf(ulong epoch, long needed, ReadOnlySpan<RingPiece> forbidden, ReadOnlySpan<RingPiece> spared)
     {
         Span<long> places = stackalloc long[8];
         var count = 0;
-        var at = FirstBytes;
+        var (at, reach) = (FirstBytes, Math.Max(needed, MaxTextBytes / 2));
         while (MaxTextBytes >= needed && at + MaxTextBytes <= LastBytes && count < places.Length)
         {
             if (FirstOverlap(at, MaxTextBytes, forbidden) is { } piece)
@@ -120,8 +122,12 @@ public readonly record struct MetadataRing
                 at = RoundUp(piece.EndBytes);
                 continue;
             }
-            places[count++] = at;
-            at += MaxTextBytes;
+            var end = at + MaxTextBytes;
+            if (FirstOverlap(end - reach, reach, spared) is null)
+            {
+                places[count++] = spared.IsEmpty ? at : end - needed;
+            }
+            at = end;
         }
         return count == 0 ? null : places[(int)(epoch % (ulong)count)];
     }
