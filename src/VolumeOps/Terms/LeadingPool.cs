@@ -56,7 +56,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     /// <summary>This pool as the destination of a move.</summary>
     public abstract MoveTarget Arriving(RequestId? id = null);
 
-    public bool Has(DepartureRequest request) => Source(null).Has(request);
+    public bool Has(DepartureRequest request) => UnlessInterim(Source(null)).Has(request);
 
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
         Changes.AskAsync(

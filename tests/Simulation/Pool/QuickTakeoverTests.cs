@@ -44,6 +44,9 @@ public sealed class QuickTakeoverTests
         Assert.Equal(spm.Id, world.Leader!.LeadingTerm!.Fence.Deposed);
         Assert.Contains("interim", Ask(world, new CreateVolumeRequest($"{Guid.Empty}", null, 1 << 20, "cow", null))!.Message,
             StringComparison.Ordinal);
+        // A move takes "the volume is gone" as final, which an interim SPM cannot know.
+        var departure = Assert.Throws<Refusal>(() => world.Leader.Pool!.Has(new DepartureRequest("gone", Guid.Empty, "move")));
+        Assert.Contains("interim", departure.Message, StringComparison.Ordinal);
         world.RunUntil(IsFull, Seconds(146) - (world.Scheduler.Now - diedAt), "a full term");
         Assert.True(world.Scheduler.Now - diedAt > world.Timing.HostDead - Seconds(1));
     }
