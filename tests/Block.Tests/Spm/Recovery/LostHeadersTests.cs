@@ -65,6 +65,24 @@ public sealed class LostHeadersTests
         Assert.Equal(3 * Extent, next.Volumes.Find(volume.Name).AllocatedBytes);
     }
 
+    /// The SPM dies between its two headers, a node reads the first, and a late write of an earlier SPM then reverts it.
+    [Fact]
+    public async Task A_node_that_has_read_a_half_written_commit_completes_it_when_a_late_header_has_reverted_it()
+    {
+        var (lun, _, old) = await LedAsync();
+        var term = await TestDomain.LeadAsync(lun, epoch: 3);
+        var volume = term.Term.Volumes.View().Volumes.First(v => v.Alias == "disk" && v.AllocatedBytes == 3 * Extent);
+        lun.DiesAfter = lun.Writes + 4;
+        var extend = new ExtendVolumeRequest(5 * Extent, null, null, null) { Volume = volume.Name };
+        await Assert.ThrowsAsync<Refusal>(() => term.Extension.ExtendAsync(extend));
+        var copy = lun.Copy();
+        var witness = await PoolDomain.OpenAsync(copy);
+        Lose(copy, [old[0]], "an older epoch's");
+        Assert.True((await PoolDomain.OpenAsync(copy)).Group.Version < witness.Seen.Newest);
+        var next = await BeginAsync(witness, epoch: 4);
+        Assert.Equal(5 * Extent, next.Volumes.Find(volume.Name).AllocatedBytes);
+    }
+
     /// R22: a person put an older text back with vgcfgrestore.
     [Fact]
     public async Task A_foreign_text_is_not_replaced_from_the_journal()

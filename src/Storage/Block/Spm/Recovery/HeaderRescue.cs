@@ -2,8 +2,8 @@ namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
 /// <summary>R6b: after an unclean end the headers may name less than was acknowledged; the journal then knows the text and where it lies.</summary>
 /// <remarks>
-/// A text is named again only if the journal shows that its SPM went on after it, or that no header can be read at all, and only if every
-/// byte of it is there. A foreign text is never replaced by this (R22): whoever put it there may have meant it.
+/// A text is named again only if the journal shows that its SPM went on after it, this node has read it, or no header can be read at all,
+/// and only if every byte of it is there. A foreign text is never replaced by this (R22): whoever put it there may have meant it.
 /// </remarks>
 static class HeaderRescue
 {
@@ -35,8 +35,14 @@ static class HeaderRescue
 
     static IEnumerable<JournalBlock> Lost(PoolDomain domain, VolumeGroupRead read, JournalReading journal) => read.Group switch
     {
-        { HasTripwire: true } group when group.Uuid == domain.Group.Uuid => journal.LostAbove(group.Epoch ?? 0, group.Seqno),
+        { HasTripwire: true } group when group.Uuid == domain.Group.Uuid =>
+            journal.LostAbove(group.Epoch ?? 0, group.Seqno, headersLost: HasSeenLastCommit(domain, journal)),
         null when read.Copies.Count > 0 && read.Copies.All(copy => copy.State is CopyState.BadHeader or CopyState.BadText or CopyState.Ignored) => journal.Commits,
         _ => [],
     };
+
+    /// <summary>A late header can revert a half-written commit. A node that has read that commit accepts nothing older (R5).</summary>
+    static bool HasSeenLastCommit(PoolDomain domain, JournalReading journal) =>
+        journal.Log?.Unsettled is { Commit: { } commit } last
+        && domain.Seen.Newest == new MetadataVersion(last.Position.Epoch, commit.Seqno);
 }
