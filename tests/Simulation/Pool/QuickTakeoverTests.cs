@@ -155,6 +155,26 @@ public sealed class QuickTakeoverTests
         Assert.Equal((isOff, isOff ? 1 : 0), (attempts.Any(refusal => refusal is null), world.Stats.Fencings));
     }
 
+    [Fact]
+    public void R39_a_fenced_host_is_powered_on_again_even_if_the_term_ends_before_the_tag_is_committed()
+    {
+        var world = Settled(Quick, 6, isBusy: false);
+        var spm = world.Leader!;
+        var victim = world.Hosts.First(host => host != spm);
+        victim.Reset();
+        Task? fencing = null;
+        // The simulated agent fails or lies one time in three.
+        while (world.Stats.Fencings == 0)
+        {
+            fencing = null;
+            spm.Post(() => fencing = spm.Pool!.AskAsync(new FenceHostRequest { Host = $"{victim.Id}", Force = true }));
+            world.RunUntil(w => w.Stats.Fencings > 0 || fencing is { IsCompleted: true }, Seconds(60), "the agent");
+        }
+        spm.LeadingTerm!.Fence.Close("the term ends");
+        Assert.Contains("was powered off", Try(world, spm, () => fencing!)!.Message, StringComparison.Ordinal);
+        world.RunUntil(_ => victim.IsUp, Seconds(3), "the host's next boot");
+    }
+
     private static PoolWorld Settled(PoolOptions options, ulong seed, bool isBusy = true)
     {
         var world = new PoolWorld(options, seed);

@@ -69,12 +69,15 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             throw Refusal.NotLeader($"{host} is not fenced: this host is no longer the SPM. Try again.");
         }
+        string? staysOff;
         try
         {
             await fence.FenceAsync(record);
             await RefuseSignsOfLifeAsync(host, fence);
             var result = await term.Worker.SubmitAsync($"fence host id {host.Id}", draft =>
                 draft.ReplaceVgTags([.. FencedBoot.In(draft.Tags).Where(old => old.Host == host.Id).Select(old => old.Tag)], boots));
+            // Also without the tag: the next boot then clears the host's entries itself.
+            staysOff = await PowerOnAsync(record, fence);
             if (result is not PoolResult.Done)
             {
                 throw PoolRefusals.Of(result, $"{host} was powered off, but its volumes were not released", term.Volumes.Group);
@@ -85,18 +88,24 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             counters.Fenced(false, $"fencing {host} failed, and its volumes stay blocked: {failed.Message}");
             throw;
         }
-        var reply = new FenceHostReply(host.Id, host.Name, map.Active().Count());
-        try
-        {
-            await fence.UnfenceAsync(record);
-        }
-        catch (Refusal staysOff)
-        {
-            reply = reply with { Problem = staysOff.Message };
-        }
+        var reply = new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff };
         counters.Fenced(true, $"{host} was fenced; volumes released: {reply.Volumes}{(reply.Problem is { } why ? $". {why}" : "")}");
         await term.Domain.ReadMetadataAsync();
         return reply;
+    }
+
+    /// <returns>Why the host stays off; null if it was powered on.</returns>
+    static async Task<string?> PowerOnAsync(HostRecord record, IHostFence fence)
+    {
+        try
+        {
+            await fence.UnfenceAsync(record);
+            return null;
+        }
+        catch (Refusal staysOff)
+        {
+            return staysOff.Message;
+        }
     }
 
     /// <summary>R39: an agent may be set up for the wrong machine, or report what did not happen.</summary>
