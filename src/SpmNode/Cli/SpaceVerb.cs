@@ -37,11 +37,7 @@ static class SpaceVerb
                 Takeover = parsed.GetValue(takeover),
             };
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
-            var space = await pool.AskAsync(request);
-            if (request.Takeover == "quick" && space.Takeover is null)
-            {
-                throw Refusal.Unsupported("the SPM runs an earlier release, which has no quick takeover. Upgrade all hosts first.");
-            }
+            var space = await ChangeAsync(() => pool.AskAsync(request), request.Takeover);
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(space);
@@ -52,6 +48,21 @@ static class SpaceVerb
             }
         });
         return command;
+    }
+
+    /// <summary>An SPM of an earlier release ignores the takeover mode, and refuses a request that has nothing else as empty.</summary>
+    static async Task<SpaceReply> ChangeAsync(Func<Task<SpaceReply>> ask, string? takeover)
+    {
+        const string Earlier = "the SPM runs an earlier release, which has no quick takeover. Upgrade all hosts first.";
+        try
+        {
+            var space = await ask();
+            return takeover == "quick" && space.Takeover is null ? throw Refusal.Unsupported(Earlier) : space;
+        }
+        catch (Refusal empty) when (takeover is not null && empty.Message.StartsWith("nothing to change", StringComparison.Ordinal))
+        {
+            throw Refusal.Unsupported(Earlier);
+        }
     }
 
     public static SpaceRequest Read(string? overcommit, string? reserve, string? warn)
