@@ -169,8 +169,7 @@ static class ApiServer
         }
         try
         {
-            var result = await act();
-            return answer is null ? Results.Ok(result) : answer(result);
+            return await HereAsync();
         }
         catch (Refusal refusal) when (refusal.Code == RefusalCode.NotLeader)
         {
@@ -179,7 +178,15 @@ static class ApiServer
             {
                 throw;
             }
-            return await RedirectToAsync(next, http);
+            // The new SPM refuses to extend a volume that is active here, unless this host requests it.
+            return volumeActiveHere is not null && await node.RedirectToLeaderAsync(volumeActiveHere) is null
+                ? await HereAsync() : await RedirectToAsync(next, http);
+        }
+
+        async Task<IResult> HereAsync()
+        {
+            var result = await act();
+            return answer is null ? Results.Ok(result) : answer(result);
         }
     }
 

@@ -19,9 +19,16 @@ sealed class Extender : IAsyncDisposable
 
     public TimeSpan Longest { get; private set; }
 
-    public Task AcknowledgedAsync(int count) => NodeCluster.WaitAsync(
-        $"{count} extends acknowledged, {Acknowledged.Count} are", () =>
-            Task.FromResult(acknowledged.Count >= count || running.IsFaulted));
+    public async Task AcknowledgedAsync(int count)
+    {
+        await NodeCluster.WaitAsync(
+            $"{count} extends acknowledged, {Acknowledged.Count} are",
+            () => Task.FromResult(acknowledged.Count >= count || running.IsFaulted));
+        if (running.IsFaulted)
+        {
+            await running;
+        }
+    }
 
     public async Task StopAsync()
     {

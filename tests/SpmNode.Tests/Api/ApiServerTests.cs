@@ -51,6 +51,24 @@ public sealed class ApiServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("x", HttpStatusCode.OK, 2)]
+    [InlineData("another", HttpStatusCode.TemporaryRedirect, 1)]
+    public async Task An_extend_that_meets_a_handover_stays_on_the_host_where_the_volume_is_active(
+        string active, HttpStatusCode status, int attempts)
+    {
+        var granted = node.Extend;
+        node.ActiveHere = active;
+        node.Extend = _ =>
+        {
+            (node.Leader, node.Extend) = (() => "http://127.0.0.1:9/", granted);
+            throw Refusal.NotLeader("the term has ended.");
+        };
+        var request = new ExtendVolumeRequest(1, null, null, null);
+        using var response = await http.PostAsJsonAsync("/v1/volumes/x/extend", request, WireJson.Options);
+        Assert.Equal((status, attempts), (response.StatusCode, node.Extends.Count()));
+    }
+
+    [Theory]
     [InlineData(RefusalCode.Invalid, 400)]
     [InlineData(RefusalCode.NotFound, 404)]
     [InlineData(RefusalCode.Conflict, 409)]

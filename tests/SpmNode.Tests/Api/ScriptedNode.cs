@@ -74,7 +74,10 @@ sealed class ScriptedNode : INodeService
         Domain, 1, "n", "following", 1, null, Margin, null, LeaderName, LeaderUrl, null, null, 1, 0, "none", 12.5, 0, 0, 0, [], [],
         LeaderSilentSeconds: LeaderSilentSeconds);
 
-    public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult(Leader());
+    public string? ActiveHere { get; set; }
+
+    public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) =>
+        Task.FromResult(ActiveHere is not null && volumeActiveHere == ActiveHere ? null : Leader());
 
     /// <summary>Everything that it was asked, in order.</summary>
     public List<IPoolRequest> Asked { get; } = [];
