@@ -57,3 +57,10 @@ public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<
 /// <param name="Volumes">How many were released; 0 if the host had been fenced before.</param>
 /// <param name="Problem">Why the host could not be powered on again.</param>
 public sealed record FenceHostReply(int HostId, string Name, int Volumes, string? Problem = null);
+
+/// <summary>Remove a host that is stopped or dead from the pool, so that its name and host id can be used again.</summary>
+/// <param name="Host">Its name or host id.</param>
+public sealed record ForgetHostRequest(string Host) : IPoolRequest<ForgetHostReply>;
+
+/// <param name="Name">Null if the host id had no record, e.g. because it was already forgotten.</param>
+public sealed record ForgetHostReply(int HostId, string? Name);

@@ -62,6 +62,7 @@ static class Operators
         ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",
         SpaceRequest { Takeover: { } mode } => $"domain set: takeover {mode}",
         FenceHostRequest { Force: true } asked => $"host fence {Name(asked.Host)}",
+        ForgetHostRequest asked => $"host forget {Name(asked.Host)}",
         SpaceRequest => "domain set: rules for space",
         GuardRequest { On: { } on } => $"domain guard {(on ? "on" : "off")}",
         AddDeviceRequest asked => $"domain add-device {Name(asked.Path)}",

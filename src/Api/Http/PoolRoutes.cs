@@ -60,6 +60,7 @@ static class PoolRoutes
         // Whoever may activate a volume can have a silent host fenced; overriding that rule requires an admin.
         new(Post, "/hosts/{host}/fence", Role.Operator, (string host, FenceHostRequest request, HttpContext http) =>
             Access.Require(http, request.Force ? Role.Admin : Role.Operator, request with { Host = host })),
+        new(Delete, "/hosts/{host}", Role.Admin, (string host) => new ForgetHostRequest(host)),
         // This, the journal and the domain check read much of the LUN, which competes with lease I/O.
         new(Get, "/garbage", Role.Operator, () => new GarbageRequest(Collect: false)),
         new(Post, "/garbage/collect", Role.Admin, () => new GarbageRequest(Collect: true)),

@@ -11,7 +11,8 @@ static class HostIdChoice
     /// <param name="name">Of the host: one that is called host7 gets 7, if nobody had it.</param>
     /// <param name="taken">Not these: somebody else was faster.</param>
     /// <returns>
-    /// One that no host had. This process has locked its sector, as R7 wants it: two nodes that start on one machine do not choose the same.
+    /// One that no host had, or whose host was forgotten. This process has locked its sector (R7), so two nodes that start on one
+    /// machine do not choose the same.
     /// </returns>
     /// <exception cref="Refusal">There is none left.</exception>
     public static async Task<int> FindAsync(IControlArea ground, string name, IReadOnlySet<int> taken)
@@ -25,14 +26,15 @@ static class HostIdChoice
         {
             var error = LeaderRecord.TryParse(LeaderKind.HostId, sectors.AsSpan((id - 1) * size, size), out var lease);
             // One that was given back is still that of a host which is only switched off.
-            if (error == RecordError.None && lease is { Timestamp: 0, OwnerGeneration: 0 } && records[id - 1] is { First: null, Second: null })
+            if (error == RecordError.None && lease is { Timestamp: 0 } && records[id - 1] is { First: null, Second: null } pair
+                && (lease.OwnerGeneration == 0 || HostRemoval.IsErased(lease.Resource.ToString(), pair)))
             {
                 unused.Add(id);
             }
         }
         var free = unused.OrderBy(id => id != NumberAtEnd(name)).FirstOrDefault(id => ground.TryLockHostId(id));
         return free > 0 ? free : throw Refusal.Conflict(
-            $"all {Last} host ids of this pool have been assigned. Use --host-id to reuse the id of a host that was permanently removed.");
+            $"all {Last} host ids of this pool have been assigned. 'spm host forget' releases the id of a host that was removed.");
     }
 
     static int? NumberAtEnd(string name) => int.TryParse(name[(name.AsSpan().LastIndexOfAnyExceptInRange('0', '9') + 1)..], out var number) ? number : null;

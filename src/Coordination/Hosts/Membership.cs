@@ -220,6 +220,15 @@ sealed class Membership(
     /// <returns>False when a process of this machine has it.</returns>
     public bool TryLockOther(int hostId) => ground.TryLockHostId(hostId);
 
+    /// <summary>A keeper that can acquire another host id, under a lease name that no other attempt has (R30).</summary>
+    public LeaseKeeper KeeperOfOther(int hostId, string name) => new(
+        ground.Ids, ground.Geometry, ground.Lockspace, hostId,
+        (identity with { Name = name, MachineId = RandomIdentity.Guid(choice) }).LeaseName, timing, bootClock, choice, WatchdogTimeoutOf);
+
+    /// <summary>By the records as they were last read: 'spm host forget' has made this host id available again.</summary>
+    public bool IsForgotten(HostView host) => host.State == HostState.Free && host.Id <= known.Length
+        && HostRemoval.IsErased(host.Name, known[host.Id - 1]);
+
     public void UnlockOther(int hostId) => ground.UnlockHostId(hostId);
 
     /// <summary>Gives R7's lock back, for one that did not join after all.</summary>

@@ -83,7 +83,8 @@ sealed class NodeService : INodeService
         await node.Membership.RefreshRecordsAsync();
         var own = node.Membership.Identity.HostId;
         return node.Membership.Keeper?.Hosts.Snapshot() is { Count: > 0 } table
-            ? [.. table.Where(host => host.Generation > 0).Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
+            ? [.. table.Where(host => host.Generation > 0 && !node.Membership.IsForgotten(host))
+                .Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
             // Before it has joined this host has watched nobody: it tells who stands on the LUN, and judges no one but itself.
             : [.. (await HostWatch.HeldAsync(Ground)).Where(holder => holder.IsBelieved).Select(holder => Describe(
                 holder.HostId, $"{holder.Lease!.Resource}", holder.Lease.OwnerGeneration, holder.HostId == own && node.Membership.IsValid ? HostState.Live : HostState.Unknown, TimeSpan.Zero))];

@@ -69,11 +69,12 @@ static class NodeWarnings
             Add(monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
         }
         (node.Pool?.Warnings ?? []).ToList().ForEach(warning => Add(Care, warning));
-        if (node.Membership.Keeper?.Hosts.Snapshot().Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0) is { } used
+        if (node.Membership.Keeper?.Hosts.Snapshot()
+                .Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0 && !node.Membership.IsForgotten(host)) is { } used
             && VolumeWarnings.IsNear(used, HostIdChoice.Last))
         {
             Add(Care, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
-                + "Give a new host the --host-id of one that was permanently removed");
+                + "'spm host forget' releases the id of a host that was removed");
         }
         if (space is { Rules.Wrong: { Count: > 0 } wrong })
         {

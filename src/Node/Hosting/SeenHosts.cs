@@ -12,7 +12,11 @@ sealed class SeenHosts(IPoolHistory history)
     {
         foreach (var host in hosts)
         {
-            if (host.State is HostState.Dead && lost.Add(host.Id) && hasLooked)
+            if (HostRemoval.IsHolder(host.Name))
+            {
+                lost.Remove(host.Id);
+            }
+            else if (host.State is HostState.Dead && lost.Add(host.Id) && hasLooked)
             {
                 history.Note(PoolEvent.Of(EventKind.HostLost, $"{name(host)} is dead: it no longer renews its host id"));
             }

@@ -13,7 +13,7 @@ static class HostCommands
     public static Command Create() => new("host",
         "Hosts of the pool")
     {
-        List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Rekey(), StorageKinds.Command("host setup"),
+        List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(), StorageKinds.Command("host setup"),
     };
 
     static Command List()
@@ -121,6 +121,20 @@ static class HostCommands
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {reply.Cleared.Count} "
                 + $"{(reply.Cleared.Count == 1 ? "volume" : "volumes")} released"
                 + (reply.Repaired > 0 ? $", {reply.Repaired} unreadable parts of its activation map rebuilt" : ""));
+        });
+        return command;
+    }
+
+    static Command Forget()
+    {
+        var command = new Command("forget", "Remove a stopped or dead host from the pool, so that its name and host id can be used again.")
+            { host, url, json };
+        command.SetAction(async parsed =>
+        {
+            // The host id of a dead host is watched for 8 T + W before it is acquired.
+            await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(10));
+            var reply = await node.AskAsync(new ForgetHostRequest(parsed.GetValue(host)!.Trim()));
+            Print(parsed, reply, PlainText.Line($"{(reply.Name is { } name ? $"forgot '{name}'; " : "")}host id {reply.HostId} is free"));
         });
         return command;
     }

@@ -32,10 +32,12 @@ sealed class FileStoragePool : LeadingPool
             new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.Remove),
             new RemovedRule(term, removal, images.TidyRolesAsync, OperationKind.RemoveWiped),
         ];
+        var hosts = new HostRemoval(membership, term.Fence, async host => (await uses.AllAsync()).Any(user => user.HostId == host));
         var handlers = ShareReader
             .HandlersOf(() => Task.FromResult(term.Domain.Storage with { Settings = term.Settings }), () => Task.FromResult(term.Domain))
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
             .On<DeleteVolumeRequest, DeleteVolumeReply>(DeleteAsync)
+            .On((ForgetHostRequest asked) => hosts.ForgetAsync(asked.Host))
             .On<SpaceRequest, SpaceReply>(SetSpaceAsync)
             .On<GarbageRequest, GarbageReply>(CollectAsync);
         Connect(work, images, imager, live, rules, handlers, log);

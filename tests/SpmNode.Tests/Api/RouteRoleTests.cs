@@ -82,6 +82,7 @@ public sealed class RouteRoleTests
         Admin POST /v1/hosts/{host}/wishes
         Admin POST /v1/hosts/{host}/confirm-dead
         Operator POST /v1/hosts/{host}/fence
+        Admin DELETE /v1/hosts/{host}
         Admin POST /v1/devices
         Admin POST /v1/space
         Admin POST /v1/guard

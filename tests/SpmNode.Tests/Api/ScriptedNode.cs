@@ -107,6 +107,7 @@ sealed class ScriptedNode : INodeService
         SpaceRequest asked => new SpaceReply(10, 5, 3, asked.OvercommitPercent, null, 1, 85),
         GuardRequest asked => new GuardReply("vg", asked.On ?? false, null, true, [], [], 7, asked.On is not null),
         FenceHostRequest asked => new FenceHostReply(2, asked.Host, 1),
+        ForgetHostRequest asked => new ForgetHostReply(2, asked.Host),
         AddDeviceRequest asked => new AddDeviceReply(asked.Path, "pv", true, 1, 2, 1, 7),
         GarbageRequest asked => new GarbageReply([new("slots", "slot 3", "", "cleared", Collected: asked.Collect)]),
         EventsRequest => Events(),

@@ -57,6 +57,7 @@ sealed class BlockStoragePool : LeadingPool
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
         var fencing = new HostFencing(term, membership, power, counters, clock);
+        var hosts = new HostRemoval(membership, term.Fence, async host => !(await StoredActivations.ReadAsync(term.Domain, host)).IsIdle);
         var handlers = LunReader
             .HandlersOf(() => Task.FromResult(term.Volumes.View()), () => Task.FromResult(term.Domain), () => term.Domain.Lun)
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
@@ -64,6 +65,7 @@ sealed class BlockStoragePool : LeadingPool
             .On((SpaceRequest asked) => SpaceSetting.SetAsync(term, asked))
             .On((GarbageRequest asked) => asked.Collect ? garbage.CollectAsync() : garbage.FindAsync())
             .On((FenceHostRequest asked) => fencing.FenceAsync(asked))
+            .On((ForgetHostRequest asked) => hosts.ForgetAsync(asked.Host))
             .On((GuardRequest asked) => GuardAsync(asked.On))
             .On((AddDeviceRequest asked) => devices.AddAsync(asked));
         Connect(work, images, imager, live, rules, handlers, log);

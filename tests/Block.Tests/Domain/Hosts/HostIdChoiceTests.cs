@@ -40,7 +40,7 @@ public sealed class HostIdChoiceTests
     {
         var lun = await TestDomain.LunAsync();
         var refusal = await Assert.ThrowsAsync<Refusal>(async () => await HostIdChoice.FindAsync(await PoolDomain.OpenAsync(lun), "a", Enumerable.Range(1, 239).ToHashSet()));
-        Assert.Contains("--host-id", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("spm host forget", refusal.Message, StringComparison.Ordinal);
     }
 
     static async Task<int> ChooseAsync(MemoryLun lun, string name)
