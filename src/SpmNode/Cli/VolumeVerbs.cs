@@ -57,6 +57,7 @@ static class VolumeVerbs
         AttachmentVerbs.Detach(),
         Change("reduce", "Release the space beyond the last used cluster of a thin volume.", [], _ => new VolumeChange.Reduce(),
             volume => $"{Called(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
+        CompactVerb.Create(),
         Resize(),
         Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.Share(),
             volume => $"{Called(volume)} is a template; 'spm volume create --parent {volume.Volume}' creates a disk from it"),

@@ -1,0 +1,46 @@
+using System.CommandLine;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm volume compact</c>: takes a snapshot and pulls it into the new volume, which gets only the clusters in use.</summary>
+static class CompactVerb
+{
+    const string Snapshot = "spm-compact";
+
+    public static Command Create()
+    {
+        var disk = new Argument<string>("disk") { Description = "UUID, unique UUID prefix, or alias" };
+        var (url, speed, json) = (CommonOptions.Url(), RunningGuest.Speed(), CommonOptions.Json());
+        var command = new Command("compact", "Return the space that a running guest has discarded to the pool.")
+            { disk, speed, url, json };
+        command.SetAction(async (parsed, stop) =>
+        {
+            var (asJson, rate) = (parsed.GetValue(json), RunningGuest.SpeedOf(parsed, speed));
+            await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));
+            var (beforeBytes, after) = await CompactAsync(node, parsed.GetValue(disk)!, rate, asJson, stop);
+            Output.Say(asJson, after, PlainText.Line($"compacted '{after.Alias ?? after.Volume}' from {SizeText.Format(beforeBytes)} "
+                + $"to {SizeText.Format(after.AllocatedBytes)}"));
+        });
+        return command;
+    }
+
+    static async Task<(long BeforeBytes, VolumeReply After)> CompactAsync(
+        NodeClient node, string disk, long rate, bool asJson, CancellationToken stop)
+    {
+        var top = await node.AskAsync(new GetVolumeRequest(disk), null, stop);
+        if (top.Format != "cow")
+        {
+            throw Refusal.Unsupported($"volume {top.Volume} is {top.Format}; only thin (cow) volumes can be compacted.");
+        }
+        var snapshots = (await node.AskAsync(new ListSnapshotsRequest(top.Volume), null, stop)).Snapshots;
+        // An interrupted run has taken its snapshot already.
+        var left = snapshots.FirstOrDefault(one => one.Name == Snapshot);
+        var above = left is null ? await RunAsync(new GuestWork.Snapshot(Snapshot, "off") { Disks = [top.Volume] }) : top;
+        var after = await RunAsync(new GuestWork.Merge(Snapshot, Pull: true, rate) { Disks = [above.Volume] });
+        return (top.AllocatedBytes + (left?.AllocatedBytes ?? 0), after);
+
+        async Task<VolumeReply> RunAsync(GuestWork work) => await RunningGuest.TryChangeAsync(node.Address, work, asJson, stop)
+            ?? throw Refusal.Conflict($"no watched guest is running on '{disk}', and its QEMU does the copying. Start the guest; "
+                + "'spm volume reduce' releases the unused space at the end of a stopped disk.");
+    }
+}
