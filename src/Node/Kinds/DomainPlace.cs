@@ -49,6 +49,10 @@ abstract class DomainPlace
     /// <returns>The result, for the user.</returns>
     public virtual Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop) => throw Lacks("'spm domain release'");
 
+    /// <summary>Changes T and W while no node runs; null keeps a value.</summary>
+    public virtual Task SetTimeoutsAsync(int? ioSeconds, int? watchdogSeconds, bool wait, CancellationToken stop) =>
+        throw Lacks("a timeout");
+
     /// <summary>Removes the domain and all its volumes.</summary>
     /// <returns>What was left behind, for the user.</returns>
     public abstract Task<IEnumerable<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop);

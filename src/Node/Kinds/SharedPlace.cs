@@ -47,6 +47,26 @@ abstract class SharedPlace : DomainPlace
         }
     }
 
+    /// <remarks>Volumes may stay active: guests do not depend on the timeouts, only nodes do.</remarks>
+    public sealed override async Task SetTimeoutsAsync(int? ioSeconds, int? watchdogSeconds, bool wait, CancellationToken stop)
+    {
+        const string What = "the timeouts were not changed";
+        if (ioSeconds is < 1 or > 255 || watchdogSeconds is < 0 or > 3600)
+        {
+            throw Refusal.Invalid($"{What}: the I/O timeout must be 1 to 255 s, and the watchdog timeout 0 to 3600 s.");
+        }
+        using var area = await OpenControlAreaAsync(readOnly: true);
+        var hosts = new HostUse(area, area.Uuid, ThisHost.BootClock);
+        await hosts.RefuseWhenUsedAsync(What, wait, stop);
+        using var domain = OpenMoveEnd();
+        await using var spm = await domain.OpenAsync(CommandPorts.Offline(), wait, stop);
+        await hosts.RefuseNewcomersAsync(What, spm.HostId);
+        await spm.Pool.SetTimeoutsAsync(now => now with
+        {
+            IoTimeoutSeconds = ioSeconds ?? now.IoTimeoutSeconds, WatchdogTimeoutSeconds = watchdogSeconds ?? now.WatchdogTimeoutSeconds,
+        });
+    }
+
     /// <summary>Acts as a host of the pool that holds a host id, and nothing else.</summary>
     public async Task<T> AsOfflineHostAsync<T>(Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
     {

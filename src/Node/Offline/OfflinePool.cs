@@ -18,6 +18,8 @@ sealed class OfflinePool : IStoragePool
     /// <summary>For what is not a request: files and other domains.</summary>
     public ILeadingPool Pool { get; }
 
+    public int HostId => spm.Membership.Identity.HostId;
+
     /// <param name="wait">When the SPM does not answer, wait until it is proven dead.</param>
     /// <exception cref="Refusal">A living SPM (named with its URL), no free offline host id, or a domain that cannot be believed.</exception>
     public static async Task<OfflinePool> OpenAsync(

@@ -77,7 +77,8 @@ static class DomainCreateVerb
             {
                 throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
             }
-            DomainVerbs.Print(parsed, await StorageKinds.All.Single(one => one.Name == parsed.GetValue(kind)).CreateAsync(address, wanted));
+            var created = await StorageKinds.All.Single(one => one.Name == parsed.GetValue(kind)).CreateAsync(address, wanted);
+            DomainVerbs.Print(parsed.GetValue(json), created);
         });
         return command;
     }

@@ -59,7 +59,7 @@ static class DomainVerbs
         command.SetAction(async parsed =>
         {
             await using var pool = Reader(parsed, where, url);
-            Print(parsed, await pool.AskAsync(new GetDomainRequest()));
+            Print(parsed.GetValue(json), await pool.AskAsync(new GetDomainRequest()));
         });
         return command;
     }
@@ -104,9 +104,9 @@ static class DomainVerbs
         return command;
     }
 
-    internal static void Print(ParseResult parsed, DomainReply reply)
+    internal static void Print(bool asJson, DomainReply reply)
     {
-        if (parsed.GetValue(json))
+        if (asJson)
         {
             Output.WriteJson(reply);
             return;

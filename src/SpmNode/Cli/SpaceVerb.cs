@@ -24,11 +24,16 @@ static class SpaceVerb
             Description = "allow or refuse: whether destructive commands accept a UUID prefix shorter than 8 characters",
         }.AcceptOnlyFromAmong("allow", "refuse");
         var takeover = CommonOptions.Takeover();
-        var command = new Command("set", "Set the pool's policies for space, UUID prefixes and takeover.")
+        var io = new Option<int?>("--io-timeout") { Description = "I/O timeout in seconds; with --domain, while no node runs" };
+        var watchdog = new Option<int?>("--watchdog-timeout")
         {
-            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover,
+            Description = "watchdog timeout in seconds; with --domain, while no node runs",
         };
-        command.SetAction(async parsed =>
+        var command = new Command("set", "Set the pool's policies for space, UUID prefixes and takeover, or its timeouts.")
+        {
+            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover, io, watchdog,
+        };
+        command.SetAction(async (parsed, stop) =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn)) with
@@ -36,6 +41,16 @@ static class SpaceVerb
                 RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
                 Takeover = parsed.GetValue(takeover),
             };
+            if (parsed.GetValue(io) is not null || parsed.GetValue(watchdog) is not null)
+            {
+                var place = StorageKinds.Find(new DomainAddress(OnlyOffline(target.Lun, request), parsed.GetValue(sectorSize)));
+                await place.SetTimeoutsAsync(parsed.GetValue(io), parsed.GetValue(watchdog), parsed.GetValue(wait), stop);
+                await using var reader = place.OpenReader();
+                DomainVerbs.Print(parsed.GetValue(json), await reader.AskAsync(new GetDomainRequest(), null, stop));
+                await Console.Error.WriteLineAsync("spm: start the nodes, and run 'spm doctor' on each host: its watchdog and multipath "
+                    + "settings must suit the new timeouts.");
+                return;
+            }
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
             var space = await ChangeAsync(() => pool.AskAsync(request), request.Takeover);
             if (parsed.GetValue(json))
@@ -49,6 +64,10 @@ static class SpaceVerb
         });
         return command;
     }
+
+    static string OnlyOffline(string? domain, SpaceRequest policies) =>
+        policies != new SpaceRequest() ? throw Refusal.Invalid("nothing was changed: set timeouts and policies in separate commands.")
+        : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
 
     /// <summary>An SPM of an earlier release ignores the takeover mode, and refuses a request that has nothing else as empty.</summary>
     static async Task<SpaceReply> ChangeAsync(Func<Task<SpaceReply>> ask, string? takeover)

@@ -62,6 +62,9 @@ sealed class FileStoragePool : LeadingPool
         return new ConfirmDeadReply(host.Id, host.Name, [], 0);
     }
 
+    public override Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change) =>
+        term.SetAsync(term.Settings with { Pool = change(term.Settings.Pool) });
+
     public override MoveTarget Arriving(RequestId? id = null) => new FileMoveTarget(term, work, removal, creation, id);
 
     protected override VolumeInfo? Find(Guid volume) => term.Volumes.Find(volume);

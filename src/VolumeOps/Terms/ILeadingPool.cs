@@ -1,4 +1,5 @@
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps.Terms;
 
@@ -27,6 +28,10 @@ interface ILeadingPool : IWorkingPool
     /// <summary>R11: somebody says that a machine is dead.</summary>
     /// <param name="hosts">All that he may mean.</param>
     Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name);
+
+    /// <summary>R19: only for an SPM that is alone in the pool. It keeps its own timeouts until it exits.</summary>
+    /// <param name="change">Gets the current values.</param>
+    Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
 
     /// <summary>This pool as the one that a volume leaves.</summary>
     IMoveSource Leaving(RequestId? id = null);

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using OvirtSpm.Coordination.Grants;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.VolumeOps.Terms;
@@ -31,6 +32,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public abstract PoolSpace Space();
 
     public abstract Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name);
+
+    public abstract Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {

@@ -81,6 +81,8 @@ sealed class BlockStoragePool : LeadingPool
     public override Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name) =>
         new DeadHost(term, membership, log).ConfirmAsync(hosts, name);
 
+    public override Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change) => SpaceSetting.SetTimeoutsAsync(term, change);
+
     public override MoveTarget Arriving(RequestId? id = null) => new VolumeGroupTarget(term, work, removal, creation, id);
 
     protected override VolumeInfo? Find(Guid volume) => term.Volumes.Find(volume);
