@@ -110,6 +110,7 @@ sealed class TestTerm
         Creation = new VolumeCreation(
             term, maps, () => 1, imager, Removal, Work, GrowthPolicy.Default, new TestChoice(4711 + term.Fence.Epoch), TimeProvider.System, "test"); // not the uuids of the domain's own volumes, nor of a former term's
         Extension = new VolumeExtension(term, maps, () => 1, imager, WriterOfAsync);
+        Trim = new FreeSpaceTrim(term, maps, () => 1, imager, Removal, new TestChoice(815 + term.Fence.Epoch), TimeProvider.System, "test");
         Images = new ImageChanges(Work, imager, GrowthPolicy.Default);
         Recovery = new OperationRecovery(
             term.Journal, term.Fence, [new CreateRule(term, Removal, Images.TidyRolesAsync), new RemoveRule(term, Removal), new RemoveRule(term, Removal, OperationKind.RemoveWiped), new ExtendRawRule(term, maps, Extension), .. Images.Rules], TimeProvider.System, Notes);
@@ -140,6 +141,8 @@ sealed class TestTerm
     public PoolCounters Counters { get; }
     public ActivationMaps Maps { get; }
     public VolumeRemoval Removal { get; }
+
+    public FreeSpaceTrim Trim { get; }
     public VolumeGroupWork Work { get; }
     public ImageChanges Images { get; }
     public IImageTransfer Transfer

@@ -66,6 +66,7 @@ static class Operators
         SpaceRequest => "domain set: rules for space",
         GuardRequest { On: { } on } => $"domain guard {(on ? "on" : "off")}",
         AddDeviceRequest asked => $"domain add-device {Name(asked.Path)}",
+        TrimRequest { Device: 0, Extent: 0 } => "domain trim",
         GarbageRequest { Collect: true } => "domain garbage: collect",
         AddGrantRequest asked => $"access add {Name(asked.Name)} as {asked.Role}",
         RemoveGrantRequest asked => $"access remove {Name(asked.Name)}",

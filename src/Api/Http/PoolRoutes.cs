@@ -69,6 +69,7 @@ static class PoolRoutes
             new EventsRequest(after, since, kind, limit)),
         new(Get, "/domain", Role.Viewer, () => new GetDomainRequest()),
         new(Get, "/domain/check", Role.Operator, () => new CheckDomainRequest()),
+        new(Post, "/domain/trim", Role.Admin, (TrimRequest request) => request),
         new(Get, "/leases", Role.Viewer, () => new ListLeasesRequest()),
         new(Post, "/leases", Role.Operator, (CreateLeaseRequest request) => request),
         new(Get, "/leases/held", Role.Viewer, () => new ShowLeasesRequest()),

@@ -109,6 +109,11 @@ internal sealed class FreeSpace
     public long GivableAt(int pv, long start) =>
         pv >= 0 && pv < allocatable.Length && allocatable[pv] && Containing(pv, start) is { } run ? run.End - start : 0;
 
+    /// <summary>The extents that may be given away, in order, from this one on.</summary>
+    public IEnumerable<ExtentRun> GivableFrom(int pv, long start) => places
+        .Where(run => allocatable[run.PvIndex] && (run.PvIndex > pv || (run.PvIndex == pv && run.End > start)))
+        .Select(run => run.PvIndex == pv && run.Start < start ? new ExtentRun(pv, start, run.End - start) : run);
+
     /// <summary>On the emptiest physical volume that has one: the smallest run that holds so many, the first one among equals.</summary>
     /// <returns>Null when none does.</returns>
     public ExtentRun? BestFit(long length) => Emptiest(length) is { } pv ? SmallestOf(pv, length) : null;

@@ -50,6 +50,9 @@ public sealed partial class VolumeGroupDraft
 
     public ImmutableArray<string> Tags => tags;
 
+    /// <summary>The free extents that may be allocated, in order, from this one on.</summary>
+    public IEnumerable<ExtentRun> FreeRunsFrom(int pvIndex, long extent) => free.GivableFrom(pvIndex, extent);
+
     /// <summary>The volume as the batch leaves it, or null.</summary>
     public LogicalVolume? Find(string name) => byName.Find(name);
 

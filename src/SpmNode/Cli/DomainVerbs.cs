@@ -16,7 +16,7 @@ static class DomainVerbs
     public static Command Create() => new("domain", "Storage domains")
     {
         DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"), Info(), SpaceVerb.Create(),
-        GuardVerb.Create(), Check(), GarbageVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
+        GuardVerb.Create(), Check(), GarbageVerb.Create(), TrimVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
     };
 
     static Command AddDevice()

@@ -35,6 +35,7 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (GarbageRequest _) => new GarbageReply([.. (await FileGarbage.FindAsync((await pool()).Storage)).Select(found => found.Describe())]))
         .On(Task<GuardReply> (GuardRequest _) => throw Unsupported.Guard)
         .On(Task<FenceHostReply> (FenceHostRequest _) => throw Unsupported.Fence)
+        .On(Task<TrimReply> (TrimRequest _) => throw Unsupported.Trim)
         .On(Task<AddDeviceReply> (AddDeviceRequest _) => throw Unsupported.Device);
 
     static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
@@ -86,6 +87,8 @@ static class Unsupported
 
     public static Refusal Fence => Refusal.Unsupported(
         "a file domain needs no fencing: the server revokes a dead host's locks, and its disks can then be used elsewhere.");
+
+    public static Refusal Trim => Refusal.Unsupported("the free space of a file domain belongs to its file system: run fstrim there.");
 
     public static Refusal Device => Refusal.Unsupported(
         "a file domain has no devices of its own: enlarge the file system instead (on the server, for a network file system).");

@@ -20,6 +20,9 @@ public sealed class HousekeepingTests
         string[] set = ["domain", "set", "--io-timeout", "2", "--watchdog-timeout", "3"];
         await RunAsync("", "access", "add", "alice", "--role", "viewer", "--url", spm.Url);
 
+        string[] trim = ["domain", "trim", "--url", other.Url];
+        await (kind == "file" ? RefusedAsync("run fstrim", trim) : RunAsync("trimmed", trim));
+
         await RefusedAsync("it is alive", forget);
         await other.EndAsync();
         await NodeCluster.WaitAsync("its host id is free", async () => (await spm.Client.HostsAsync()).Any(host => host.State == "free"));

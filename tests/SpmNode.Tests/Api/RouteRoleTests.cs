@@ -84,6 +84,7 @@ public sealed class RouteRoleTests
         Operator POST /v1/hosts/{host}/fence
         Admin DELETE /v1/hosts/{host}
         Admin POST /v1/devices
+        Admin POST /v1/domain/trim
         Admin POST /v1/space
         Admin POST /v1/guard
         Admin POST /v1/garbage/collect

@@ -108,6 +108,7 @@ sealed class ScriptedNode : INodeService
         GuardRequest asked => new GuardReply("vg", asked.On ?? false, null, true, [], [], 7, asked.On is not null),
         FenceHostRequest asked => new FenceHostReply(2, asked.Host, 1),
         ForgetHostRequest asked => new ForgetHostReply(2, asked.Host),
+        TrimRequest asked => new TrimReply(1, asked, []),
         AddDeviceRequest asked => new AddDeviceReply(asked.Path, "pv", true, 1, 2, 1, 7),
         GarbageRequest asked => new GarbageReply([new("slots", "slot 3", "", "cleared", Collected: asked.Collect)]),
         EventsRequest => Events(),

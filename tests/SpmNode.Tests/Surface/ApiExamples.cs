@@ -29,6 +29,7 @@ static class ApiExamples
         new SpaceRequest(OvercommitPercent: 300, ReservePercent: 5, WarnPercent: 85),
         new GuardRequest(On: true),
         new FenceHostRequest(Force: true),
+        new TrimRequest(Device: 0, Extent: 128),
         new CreateLeaseRequest("backup"),
         new AddTemplateRequest(Template, "nbd://192.0.2.9/debian12", "qcow2", "debian12"),
         new WatchGuestRequest("/run/qemu/vm1.qmp", "vm1", "auto_resume"),

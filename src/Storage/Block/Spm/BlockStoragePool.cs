@@ -58,6 +58,7 @@ sealed class BlockStoragePool : LeadingPool
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
         var fencing = new HostFencing(term, membership, power, counters, clock);
         var hosts = new HostRemoval(membership, term.Fence, async host => !(await StoredActivations.ReadAsync(term.Domain, host)).IsIdle);
+        var trim = new FreeSpaceTrim(term, maps, () => membership.Generation, imager, removal, choice, clock, membership.Identity.Name);
         var handlers = LunReader
             .HandlersOf(() => Task.FromResult(term.Volumes.View()), () => Task.FromResult(term.Domain), () => term.Domain.Lun)
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
@@ -66,6 +67,7 @@ sealed class BlockStoragePool : LeadingPool
             .On((GarbageRequest asked) => asked.Collect ? garbage.CollectAsync() : garbage.FindAsync())
             .On((FenceHostRequest asked) => fencing.FenceAsync(asked))
             .On((ForgetHostRequest asked) => hosts.ForgetAsync(asked.Host))
+            .On((TrimRequest asked) => trim.TrimAsync(asked))
             .On((GuardRequest asked) => GuardAsync(asked.On))
             .On((AddDeviceRequest asked) => devices.AddAsync(asked));
         Connect(work, images, imager, live, rules, handlers, log);
