@@ -16,9 +16,9 @@ internal sealed record Mutant(
     public static IReadOnlyList<Mutant> All { get; } =
     [
         new("bad-vote-is-empty", "R29: a vote that cannot be believed is read as 'never voted'",
-            "src/Leases", "Resource/ResourceLease.Attempt.cs",
-            "steps = badVote == RecordError.None ? steps.Saw(vote) : steps.SawUnreadable();",
-            "steps = steps.Saw(badVote == RecordError.None ? vote : default);"),
+            "src/Leases", "OnDisk/BallotBlock.cs",
+            "return neverUsed || checksum == LeaseCrc.Compute(sector[..ChecksumOffset]) ? RecordError.None : RecordError.WrongChecksum;",
+            "vote = neverUsed || checksum == LeaseCrc.Compute(sector[..ChecksumOffset]) ? vote : default; return RecordError.None;"),
         new("deadline-not-read", "R2: the deadline is not read again before a write",
             "src/Coordination", "Hosts/PoolFence.cs",
             "public bool MayWrite() => closedBecause is null && deadlineHolds(margin);",
