@@ -18,6 +18,10 @@ public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int Wa
     /// <summary>What a pool without tags of ours is taken for: sanlock's own defaults.</summary>
     public static readonly PoolTags Default = new(Epoch: 0, IoTimeoutSeconds: 10, WatchdogTimeoutSeconds: 60, NotForOvirt: false);
 
+    /// <summary>Whether a pool can have these timeouts; null stands for one that is not being set.</summary>
+    public static bool AreValidTimeouts(int? ioSeconds, int? watchdogSeconds) =>
+        ioSeconds is null or (>= 1 and <= 255) && watchdogSeconds is null or (>= 0 and <= 3600);
+
     public static string EpochTag(ulong epoch) => EpochPrefix + epoch.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Our own tags of a volume group, the epoch's and those of <see cref="SpaceTags"/> among them.</summary>

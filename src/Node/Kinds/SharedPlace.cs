@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.Node.LeaseService;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;
@@ -51,7 +52,7 @@ abstract class SharedPlace : DomainPlace
     public sealed override async Task SetTimeoutsAsync(int? ioSeconds, int? watchdogSeconds, bool wait, CancellationToken stop)
     {
         const string What = "the timeouts were not changed";
-        if (ioSeconds is < 1 or > 255 || watchdogSeconds is < 0 or > 3600)
+        if (!PoolTags.AreValidTimeouts(ioSeconds, watchdogSeconds))
         {
             throw Refusal.Invalid($"{What}: the I/O timeout must be 1 to 255 s, and the watchdog timeout 0 to 3600 s.");
         }

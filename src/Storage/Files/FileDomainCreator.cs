@@ -52,7 +52,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
     /// <exception cref="Refusal">No lease can be held with them.</exception>
     public static void CheckTimeouts(int ioSeconds, int watchdogSeconds)
     {
-        if (ioSeconds is < 1 or > 255 || watchdogSeconds is < 0 or > 3600)
+        if (!PoolTags.AreValidTimeouts(ioSeconds, watchdogSeconds))
         {
             throw Refusal.Invalid(
                 "the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; 10 and 0 are typical for a file domain.");

@@ -12,7 +12,7 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
     /// <exception cref="Refusal">It cannot be adopted as it is.</exception>
     public static async Task<AdoptionPlan> MakeAsync(StorageDomain domain, AdoptionOptions options)
     {
-        if (options.IoTimeoutSeconds is < 1 or > 255 || options.WatchdogTimeoutSeconds is < 0 or > 3600)
+        if (!PoolTags.AreValidTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds))
         {
             throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; oVirt uses 10 and 60.");
         }

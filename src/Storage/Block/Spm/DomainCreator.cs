@@ -146,7 +146,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
                 $"{lun.Path} has {SizeText.Format(lun.SizeBytes)}; a domain needs at least " +
                 $"{SizeText.Format(DomainLimits.SmallestLunBytes)}. Use a larger LUN.");
         }
-        if (options.IoTimeoutSeconds is < 1 or > 255 || options.WatchdogTimeoutSeconds is < 0 or > 3600)
+        if (!PoolTags.AreValidTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds))
         {
             throw Refusal.Invalid("the io timeout must be 1 to 255 s and the watchdog timeout 0 to 3600 s; typical values are 10 and 60.");
         }
