@@ -60,7 +60,7 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
                 --nonetworks --graphics none --controller usb,model=none --serial file,path=/run/guest/serial
                 --xml ./devices/serial/source/@append=on
                 --disk {folder}/boot,bus=virtio,target=vda,readonly=on,boot.order=1"
-            {(kind == "file" ? "$install --disk $(spm volume info db --print libvirt-path),bus=virtio,boot.order=2" : """
+            {(kind == "file" ? "$install --disk $(spm volume info db --print virt-install),bus=virtio,boot.order=2" : """
                 $install --print-xml | virsh define /dev/stdin
                 spm guest attach vm db
                 virt-xml vm --edit target=vdb --disk boot.order=2
