@@ -13,13 +13,17 @@ static class SpaceDescription
         WarnPercent = request.WarnPercent ?? now.WarnPercent,
         RefusesShortPrefixes = request.RefusesShortPrefixes ?? now.RefusesShortPrefixes,
         IsQuickTakeover = request.Takeover is null ? now.IsQuickTakeover : request.Takeover == "quick",
+        IsClosed = request.State is null ? now.IsClosed : request.State == "closed",
+        Discards = request.Discard ?? now.Discards,
+        MaxDiskBytes = request.MaxDiskBytes ?? now.MaxDiskBytes,
     };
 
     public static SpaceReply Describe(PoolSpace space, SpaceWatch? watch = null) => new(
         space.SizeBytes, space.FreeBytes, space.PromisedBytes, space.Rules.OvercommitPercent, space.PromiseLimitBytes, space.ReserveBytes, space.Rules.WarnPercent,
         watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
         watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
-        space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null);
+        space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null,
+        space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes);
 
     /// <exception cref="Refusal">A figure makes no sense.</exception>
     public static void Check(SpaceRequest request, bool isOnLun = false)
@@ -31,11 +35,12 @@ static class SpaceDescription
                 throw Refusal.Invalid($"{what} of {value} is out of range; use {least} to {most}.");
             }
         }
-        if (request is { OvercommitPercent: null, ReservePercent: null, ReserveMib: null, WarnPercent: null, RefusesShortPrefixes: null }
-            and { Takeover: null })
+        if (request == new SpaceRequest())
         {
-            throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn, --short-prefixes or --takeover.");
+            throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn, --state, --discard, --max-disk-size, "
+                + "--short-prefixes or --takeover.");
         }
+        DomainRules.Check(request, isOnLun);
         if (request.Takeover is not (null or "proven") && (request.Takeover != "quick" || !isOnLun))
         {
             throw request.Takeover == "quick" ? Refusal.Unsupported("quick takeover is available only for a domain on a LUN.")

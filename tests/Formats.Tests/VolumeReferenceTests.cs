@@ -47,8 +47,8 @@ public class VolumeReferenceTests
             new($"{Id(number)}", VolumeTags.Finished(Id(image), Id(parent), number).ToTags(), 0);
         VolumeFacts[] all = [Facts(1, 100, 0), Facts(2, 101, 1), Facts(3, 101, 2), Facts(4, 102, 1), Facts(5, 103, 0)];
 
-        Assert.Equal(all[..3], VolumeCatalogue.Around($"{Id(3)}", all));
-        Assert.Equal([all[0], all[1], all[3]], VolumeCatalogue.Around($"{Id(1)}", all));
+        Assert.Equal(all[..3], new VolumeIndex(all).Around([Id(3)], withClones: true));
+        Assert.Equal([all[0], all[1], all[3]], new VolumeIndex(all).Around([Id(1)], withClones: true));
     }
 
     [Fact]

@@ -38,8 +38,11 @@ public static class DomainLimits
     /// <summary>oVirt's longest domain description.</summary>
     public const int MaximumDescriptionCharacters = 50;
 
-    /// <summary>The largest disk oVirt's engine creates on block storage, our default limit.</summary>
-    public const long LargestDiskBytes = 8192L << 30;
+    /// <summary>The largest disk that oVirt's engine creates on block storage, and a domain's default limit.</summary>
+    public const long DefaultDiskLimitBytes = 8L << 40;
+
+    /// <summary>The highest limit that a domain can have.</summary>
+    public const long LargestDiskBytes = 64L << 40;
 
     /// <returns>Whole extents that hold <paramref name="bytes"/>, 0 for 0.</returns>
     public static long ExtentsFor(long bytes, long extentBytes = ExtentBytes)

@@ -12,6 +12,9 @@ namespace OvirtSpm.Formats.Domain;
 /// SPM_WARN_PERCENT=85      from where on status, log and metrics warn
 /// SPM_NO_SHORT_PREFIX=1    commands that destroy data refuse a uuid prefix of under 8 characters
 /// SPM_TAKEOVER=quick       a silent SPM is deposed before it is proven dead
+/// SPM_DISCARD=1            freed extents are discarded
+/// SPM_STATE=closed         the domain accepts no new disks
+/// SPM_MAX_DISK_TIB=32      the largest virtual size of a disk; 8 without the tag
 /// </code>
 /// A tag that is no number, or stands there twice, counts as its most careful reading; <see cref="Wrong"/> names it.
 /// An option of a node would hold only while that node is SPM. oVirt and lvm2 carry the tags along and give them no meaning.
@@ -26,8 +29,13 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const string WarnPrefix = "SPM_WARN_PERCENT=";
     public const string NoShortPrefixTag = "SPM_NO_SHORT_PREFIX=1";
     public const string QuickTakeoverTag = "SPM_TAKEOVER=quick";
+    public const string DiscardTag = "SPM_DISCARD=1";
+    public const string ClosedTag = "SPM_STATE=closed";
+    public const string MaxDiskPrefix = "SPM_MAX_DISK_TIB=";
 
     public const int LeastOvercommitPercent = 1, MostOvercommitPercent = 100_000, MostReservePercent = 90, MostReserveMib = 1 << 30;
+    public const int LeastDiskTib = (int)(DomainLimits.DefaultDiskLimitBytes >> 40);
+    public const int MostDiskTib = (int)(DomainLimits.LargestDiskBytes >> 40);
 
     /// <summary>Of a pool whose people said nothing: as oVirt, but for the warning.</summary>
     public static readonly SpaceTags Default = new(null, 0, 0, 85, []);
@@ -36,23 +44,33 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
     public bool IsQuickTakeover { get; init; }
 
+    public bool Discards { get; init; }
+
+    public bool IsClosed { get; init; }
+
+    /// <summary>Whole tebibytes.</summary>
+    public long MaxDiskBytes { get; init; } = DomainLimits.DefaultDiskLimitBytes;
+
     public static bool IsSpace(string tag) =>
-        tag is NoShortPrefixTag or QuickTakeoverTag
+        tag is NoShortPrefixTag or QuickTakeoverTag or DiscardTag or ClosedTag || tag.StartsWith(MaxDiskPrefix, StringComparison.Ordinal)
         || tag.StartsWith(OvercommitPrefix, StringComparison.Ordinal) || tag.StartsWith(ReservePercentPrefix, StringComparison.Ordinal)
         || tag.StartsWith(ReserveMibPrefix, StringComparison.Ordinal) || tag.StartsWith(WarnPrefix, StringComparison.Ordinal);
 
     public static SpaceTags Parse(IEnumerable<string> tags)
     {
-        int? overcommit = null, percent = null, mib = null, warn = null;
+        int? overcommit = null, percent = null, mib = null, warn = null, tib = null;
         var wrong = ImmutableArray.CreateBuilder<string>();
-        bool refusesShortPrefixes = false, isQuick = false;
+        bool refusesShortPrefixes = false, isQuick = false, discards = false, isClosed = false;
         foreach (var tag in tags.Where(IsSpace))
         {
             refusesShortPrefixes |= tag == NoShortPrefixTag;
             isQuick |= tag == QuickTakeoverTag;
+            discards |= tag == DiscardTag;
+            isClosed |= tag == ClosedTag;
             if (!Take(tag, OvercommitPrefix, LeastOvercommitPercent, MostOvercommitPercent, Math.Min, ref overcommit)
                 || !Take(tag, ReservePercentPrefix, 0, MostReservePercent, Math.Max, ref percent)
                 || !Take(tag, ReserveMibPrefix, 0, MostReserveMib, Math.Max, ref mib)
+                || !Take(tag, MaxDiskPrefix, LeastDiskTib, MostDiskTib, Math.Max, ref tib)
                 || !Take(tag, WarnPrefix, 1, 100, Math.Min, ref warn))
             {
                 wrong.Add(tag);
@@ -61,7 +79,8 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
         return new SpaceTags(overcommit, percent ?? 0, mib ?? 0, warn ?? Default.WarnPercent, new(wrong.ToImmutable()))
         {
-            RefusesShortPrefixes = refusesShortPrefixes, IsQuickTakeover = isQuick,
+            RefusesShortPrefixes = refusesShortPrefixes, IsQuickTakeover = isQuick, Discards = discards, IsClosed = isClosed,
+            MaxDiskBytes = (long)(tib ?? LeastDiskTib) << 40,
         };
     }
 
@@ -89,15 +108,13 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
             Add(WarnPrefix, WarnPercent);
         }
 
-        if (RefusesShortPrefixes)
+        if (MaxDiskBytes != Default.MaxDiskBytes)
         {
-            tags.Add(NoShortPrefixTag);
+            Add(MaxDiskPrefix, MaxDiskBytes >> 40);
         }
-
-        if (IsQuickTakeover)
-        {
-            tags.Add(QuickTakeoverTag);
-        }
+        (bool IsOn, string Tag)[] switches =
+            [(RefusesShortPrefixes, NoShortPrefixTag), (IsQuickTakeover, QuickTakeoverTag), (Discards, DiscardTag), (IsClosed, ClosedTag)];
+        tags.AddRange(switches.Where(one => one.IsOn).Select(one => one.Tag));
         return tags.ToImmutable();
     }
 

@@ -38,6 +38,8 @@ public sealed class ActivationTable
     public ActivationTable Without(IEnumerable<FencedBoot> fenced) => new(
         fenced.Aggregate(_hosts, (hosts, boot) => hosts.SetItem(boot.Host - 1, hosts[boot.Host - 1].Without(boot.Boot))), _sectors);
 
+    private HostActivations[] Busy => field ??= [.. _hosts.Where(host => !host.IsIdle)];
+
     public HostActivations Of(int host) => _hosts[host - 1];
 
     /// <summary>The hosts whose map cannot be believed, with the reason for each part.</summary>
@@ -45,7 +47,7 @@ public sealed class ActivationTable
 
     /// <summary>Every host that uses the slot, or whose map is not readable there.</summary>
     public IReadOnlyList<SlotUser> UsersOf(int slot) =>
-        [.. _hosts.Select(host => new SlotUser(host.Host, host.UseOf(slot))).Where(user => user.Use != SlotUse.Inactive)];
+        [.. Busy.Select(host => new SlotUser(host.Host, host.UseOf(slot))).Where(user => user.Use != SlotUse.Inactive)];
 
     /// <summary>
     /// R10: the extents of a volume may be freed when no map names it. R11: a map that cannot be read names every volume.

@@ -10,7 +10,8 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   0 u64 magic "SPMMEMB\n"   8 u32 version 1    12 u32 CRC-32C of the sector
 ///  16 u64 sequence number    24 u64 generation of the host id's lease
 ///  32 16B pool uuid          48 16B machine id
-///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 4 spares a deposed SPM)
+///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 4 spares a deposed SPM,
+///                                                           8 follows storage changes)
 ///  72 32B SHA-256 of the node key's SubjectPublicKeyInfo   104 32B the same of its next key, or zero
 /// 136 u16 port of messages   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
 /// 144 64B address            208.. not looked at, so that the record can grow
@@ -26,9 +27,11 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// <param name="RefusesPlain">It answers other machines over TLS only.</param>
 /// <param name="Reached">How many other hosts it reaches over the network, as far as it knows.</param>
 /// <param name="SparesDeposed">R36: its release follows the rules of quick takeover.</param>
+/// <param name="FollowsStorageChanges">R41: its release knows the domain's rules, and follows LUNs that change online.</param>
 public sealed record MemberRecord(
     Guid Pool, int Host, ulong Generation, ulong Sequence, Guid MachineId, string Key, string Address, int Port, int Reached = 0,
-    bool IsClosed = false, string NextKey = "", bool SpeaksTls = false, bool RefusesPlain = false, bool SparesDeposed = false) : IHostSector
+    bool IsClosed = false, string NextKey = "", bool SpeaksTls = false, bool RefusesPlain = false, bool SparesDeposed = false,
+    bool FollowsStorageChanges = false) : IHostSector
 {
     public const ulong Magic = 0x0A424D454D4D5053;
     public const uint Version = 1;
@@ -40,6 +43,7 @@ public sealed record MemberRecord(
     private const uint TlsFlag = 1;
     private const uint NoPlainFlag = 2;
     private const uint SparesFlag = 4;
+    private const uint StorageChangesFlag = 8;
     private const int KeyOffset = 72;
     private const int NextKeyOffset = 104;
     private const int KeyBytes = 32;
@@ -71,7 +75,8 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt16LittleEndian(sector[64..], (ushort)Host);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[66..], IsClosed ? Closed : Member);
         BinaryPrimitives.WriteUInt32LittleEndian(
-            sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0));
+            sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0)
+            | (FollowsStorageChanges ? StorageChangesFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -113,7 +118,7 @@ public sealed record MemberRecord(
             pool, host, BinaryPrimitives.ReadUInt64LittleEndian(sector[24..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]),
             SectorSeal.ReadUuid(sector, 48), Convert.ToHexString(sector.Slice(KeyOffset, KeyBytes)), told, port, sector[140], state == Closed,
             SectorSeal.IsZero(next) ? "" : Convert.ToHexString(next), (flags & TlsFlag) != 0, (flags & NoPlainFlag) != 0,
-            (flags & SparesFlag) != 0);
+            (flags & SparesFlag) != 0, (flags & StorageChangesFlag) != 0);
         if (parsed.Problem() is not null)
         {
             return RecordError.BadField;

@@ -28,25 +28,6 @@ public static class VolumeCatalogue
         return WithChains(joined);
     }
 
-    /// <summary>By their tags: a volume, its children, the rest of its image, their parents, and what shares their slots.</summary>
-    public static IReadOnlyList<VolumeFacts> Around(string name, IEnumerable<VolumeFacts> volumes)
-    {
-        var all = volumes.Where(facts => !SpecialVolumes.IsSpecial(facts.Name))
-            .Select(facts => (Facts: facts, Uuid: Uuid(facts.Name), Tags: VolumeTags.Parse(facts.Tags, out _))).ToList();
-        var (_, uuid, own) = all.Find(one => one.Facts.Name == name);
-        var byUuid = all.ToLookup(one => one.Uuid);
-        // One without tags may be anybody's child.
-        var near = all.FindAll(one => one.Uuid == uuid || one.Tags.Parent == uuid || one.Tags.Image == own.Image || one.Tags.Image is null);
-        var known = near.Select(one => one.Uuid).ToHashSet();
-        for (var at = 0; at < near.Count; at++)
-        {
-            near.AddRange(new[] { near[at].Tags.Parent, near[at].Tags.PartOf }.OfType<Guid>()
-                .Where(known.Add).SelectMany(other => byUuid[other]));
-        }
-        var slots = near.Select(one => one.Tags.Slot).ToHashSet();
-        return [.. all.Where(one => slots.Contains(one.Tags.Slot)).Select(one => one.Facts)];
-    }
-
     /// <summary>Adds what can only be seen beside the other volumes.</summary>
     public static ImmutableArray<VolumeInfo> WithChains(ImmutableArray<VolumeInfo> volumes) => [.. volumes.Select(WithChain(volumes))];
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OvirtSpm.LvmMetadata.Edit;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
@@ -47,6 +48,10 @@ public sealed class LogicalVolume
 
     /// <summary>Every segment is one contiguous run on a physical volume.</summary>
     public bool IsLinear { get; }
+
+    /// <summary>The extents of a linear volume, in the volume's order.</summary>
+    public IEnumerable<ExtentRun> Runs =>
+        Segments.Select(segment => new ExtentRun(segment.Areas[0].PvIndex, segment.Areas[0].StartExtent, segment.ExtentCount));
 
     /// <summary>False for lvm2's internal volumes.</summary>
     public bool IsVisible => Status.Contains("VISIBLE");

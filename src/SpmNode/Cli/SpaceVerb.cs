@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -24,14 +25,17 @@ static class SpaceVerb
             Description = "allow or refuse: whether destructive commands accept a UUID prefix shorter than 8 characters",
         }.AcceptOnlyFromAmong("allow", "refuse");
         var takeover = CommonOptions.Takeover();
+        var state = new Option<string>("--state") { Description = "active, or closed to new disks, imports and incoming moves" };
+        var discard = new Option<string>("--discard") { Description = "on or off: discard the space that deletions and merges free" };
+        var largest = new Option<string>("--max-disk-size") { Description = "largest virtual size of a disk: 8T (default) to 64T" };
         var io = new Option<int?>("--io-timeout") { Description = "I/O timeout in seconds; with --domain, while no node runs" };
         var watchdog = new Option<int?>("--watchdog-timeout")
         {
             Description = "watchdog timeout in seconds; with --domain, while no node runs",
         };
-        var command = new Command("set", "Set the pool's policies for space, UUID prefixes and takeover, or its timeouts.")
+        var command = new Command("set", "Set the pool's state, its policies for space, UUID prefixes and takeover, or its timeouts.")
         {
-            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover, io, watchdog,
+            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover, state, discard, largest, io, watchdog,
         };
         command.SetAction(async (parsed, stop) =>
         {
@@ -40,6 +44,15 @@ static class SpaceVerb
             {
                 RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
                 Takeover = parsed.GetValue(takeover),
+                State = parsed.GetValue(state)?.Trim().ToLowerInvariant(),
+                Discard = parsed.GetValue(discard)?.Trim().ToLowerInvariant() switch
+                {
+                    null => null,
+                    "on" => true,
+                    "off" => false,
+                    var other => throw Refusal.Invalid($"'{other}' is not a value of --discard; use on or off."),
+                },
+                MaxDiskBytes = parsed.GetValue(largest) is { } size ? Sizes.Parse(size) : null,
             };
             if (parsed.GetValue(io) is not null || parsed.GetValue(watchdog) is not null)
             {
@@ -52,7 +65,7 @@ static class SpaceVerb
                 return;
             }
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
-            var space = await ChangeAsync(() => pool.AskAsync(request), request.Takeover);
+            var space = await ChangeAsync(pool, request);
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(space);
@@ -69,19 +82,23 @@ static class SpaceVerb
         policies != new SpaceRequest() ? throw Refusal.Invalid("nothing was changed: set timeouts and policies in separate commands.")
         : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
 
-    /// <summary>An SPM of an earlier release ignores the takeover mode, and refuses a request that has nothing else as empty.</summary>
-    static async Task<SpaceReply> ChangeAsync(Func<Task<SpaceReply>> ask, string? takeover)
+    /// <summary>An SPM of an earlier release ignores newer rules, and refuses a request that has nothing else as empty.</summary>
+    static async Task<SpaceReply> ChangeAsync(IStoragePool pool, SpaceRequest request)
     {
-        const string Earlier = "the SPM runs an earlier release, which has no quick takeover. Upgrade all hosts first.";
         try
         {
-            var space = await ask();
-            return takeover == "quick" && space.Takeover is null ? throw Refusal.Unsupported(Earlier) : space;
+            var space = await pool.AskAsync(request);
+            if (space.State is not null || request is { Takeover: not "quick", State: null, Discard: null, MaxDiskBytes: null })
+            {
+                return space;
+            }
         }
-        catch (Refusal empty) when (takeover is not null && empty.Message.StartsWith("nothing to change", StringComparison.Ordinal))
+        catch (Refusal empty) when (request != new SpaceRequest()
+            && empty.Message.StartsWith("nothing to change", StringComparison.Ordinal))
         {
-            throw Refusal.Unsupported(Earlier);
+            // Explained below.
         }
+        throw await EarlierSpm.RefusalAsync(pool, request.Takeover is null ? "does not have this rule" : "has no quick takeover");
     }
 
     public static SpaceRequest Read(string? overcommit, string? reserve, string? warn)
@@ -106,6 +123,10 @@ static class SpaceVerb
             + (space.PromiseLimitBytes is { } limit ? $"; over-commit {space.OvercommitPercent} % allows {SizeText.Format(limit)}" : ", no limit")],
         ["reserve", space.ReserveBytes == 0 ? "none"
             : $"the last {SizeText.Format(space.ReserveBytes)} are reserved for running guests; 'spm volume extend' can use half of that"],
+        .. space.State == "closed" ? (string[][])[["state", "closed: accepts no new disks"]] : [],
+        .. space.Discard == true ? (string[][])[["discard", "on: freed space is returned to the array"]] : [],
+        .. space.MaxDiskBytes is long largest and > DomainLimits.DefaultDiskLimitBytes
+            ? (string[][])[["largest disk", SizeText.Format(largest)]] : [],
         .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by destructive commands"]] : [],
         .. space.Takeover is { } mode ? (string[][])[["takeover", $"{mode}: a silent SPM is deposed within seconds"]] : [],
         .. space.SecondsToFull is { } seconds && space.BytesPerSecond is { } rate

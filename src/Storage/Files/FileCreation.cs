@@ -85,6 +85,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
 
     async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool isWhole, RequestId? id, IProgress<double> progress, CancellationToken stop)
     {
+        DomainRules.Admit(work.Rules, wanted, origin);
         await using var kept = await origin.KeepAsync(work);
         origin.Recheck(work);
         if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })

@@ -11,6 +11,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override long ExtentBytes => StepBytes;
 
+    public override SpaceTags Rules => term.Settings.Space;
+
     public override IReadOnlyList<VolumeInfo> Volumes => term.Volumes.All;
 
     public FileSpace Space => space;
@@ -113,7 +115,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     {
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.
-        var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : FileSpace.MostBytes(DomainLimits.LargestDiskBytes);
+        var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes
+            : FileSpace.MostBytes(Math.Max(slot.CapacityBytes, term.Settings.Space.MaxDiskBytes));
         return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
     }
 

@@ -107,9 +107,9 @@ sealed class LocalCreation(
     }
 
     /// <exception cref="Refusal">No disk has this size.</exception>
-    public static long Checked(long sizeBytes) => sizeBytes is > 0 and <= DomainLimits.LargestDiskBytes ? sizeBytes
+    public static long Checked(long sizeBytes) => sizeBytes is > 0 and <= DomainLimits.DefaultDiskLimitBytes ? sizeBytes
         : throw Refusal.Invalid(
-            $"a virtual size of {sizeBytes} bytes is out of range: use 1 byte to {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
+            $"a virtual size of {sizeBytes} bytes is out of range: use 1 byte to {SizeText.Format(DomainLimits.DefaultDiskLimitBytes)}.");
 
     VolumeNotes NotesOf(CreateVolumeRequest request, Guid uuid, StoredVolume? origin)
     {

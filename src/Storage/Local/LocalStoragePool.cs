@@ -308,6 +308,7 @@ sealed class LocalStoragePool : IWorkingPool
     async Task<SpaceReply> SetSpaceAsync(SpaceRequest request)
     {
         SpaceDescription.Check(request);
+        DomainRules.RefuseOnLocalStorage(request);
         await store.SetAsync(store.Settings with { Space = SpaceDescription.Changed(store.Settings.Space, request) });
         return SpaceDescription.Describe(await SpaceAsync());
     }

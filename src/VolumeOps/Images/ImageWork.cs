@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
+using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps.Images;
 
@@ -13,6 +14,8 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
 
     /// <summary>Thin volumes have whole ones of these.</summary>
     public abstract long ExtentBytes { get; }
+
+    public abstract SpaceTags Rules { get; }
 
     /// <summary>All of the domain as they are now.</summary>
     public abstract IReadOnlyList<VolumeInfo> Volumes { get; }

@@ -38,6 +38,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
         await (request is ExtendVolumeRequest or FenceHostRequest or { OnlyReads: true } ? parts : Full).Drift.BeforeAsync(request);
+        await DomainRules.BeforeAsync(request, parts.Work, area);
         return await parts.Handlers.AnswerAsync(request, progress, stop);
     }
 
@@ -105,7 +106,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On((AddGrantRequest asked) => grants.AddAsync(asked))
             .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));
         parts = new(images, export, new ImageDrift(work, imager), live, new(journal, fence, [.. rules, .. images.Rules], clock, log),
-            handlers);
+            handlers, work);
     }
 
     protected abstract VolumeInfo? Find(Guid volume);
@@ -164,5 +165,5 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     sealed record Parts(
         ImageChanges Images, ImageExport Export, ImageDrift Drift, LiveOperations Live, OperationRecovery Recovery,
-        RequestHandlers Handlers);
+        RequestHandlers Handlers, ImageWork Work);
 }

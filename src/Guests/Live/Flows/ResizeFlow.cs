@@ -1,3 +1,6 @@
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Sizes;
+
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Makes a thin disk larger: its slot, then what this host lets it grow to, then its image. QEMU tells the guest.</summary>
@@ -12,6 +15,13 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 + "After 'spm snapshot create' the disk is thin and can be resized at any time.");
         }
         ImageResize.Check(ImageWork.Expect(top, resize.ExpectedGeneration), resize.VirtualSizeBytes);
+        if (resize.VirtualSizeBytes > Math.Max(DomainLimits.DefaultDiskLimitBytes, disks[0].Image.SizeBytes)
+            && disks[0].Image.Path.EndsWith(".sock", StringComparison.Ordinal))
+        {
+            // QEMU learned the size of the export when it connected, possibly before the domain's limit was raised.
+            throw Refusal.Invalid($"volume {top.Name} is served over NBD and cannot be resized beyond "
+                + $"{SizeText.Format(DomainLimits.DefaultDiskLimitBytes)} while its guest runs. Stop the guest first.");
+        }
         await Host.AskSpmAsync(Work, new LiveStep.Enlarge(top.Uuid, Math.Max(resize.VirtualSizeBytes, disks[0].Image.SizeBytes)));
     }
 

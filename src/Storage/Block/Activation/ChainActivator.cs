@@ -94,7 +94,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         await changing.WaitAsync();
         try
         {
-            var view = await LunReader.ViewAsync(domain);
+            var view = await LunReader.AroundAsync(domain, [volume, .. activator.Active.Select(active => active.Volume)]);
             var chains = ActiveChains(view);
             if (chains.FirstOrDefault(chain => chain[0].Uuid != volume && chain.Any(layer => layer.Uuid == volume)) is { } user)
             {

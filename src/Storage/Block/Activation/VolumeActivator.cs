@@ -339,7 +339,8 @@ sealed partial class VolumeActivator(
         {
             ReadOnly = readOnly,
             MayTurn = mayTurn,
-            AnnouncedBytes = volume.Slot is { Format: VolumeFormat.Cow } ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0,
+            AnnouncedBytes = volume.Slot is { Format: VolumeFormat.Cow }
+                ? CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes) : 0,
             HoldLimit = holdLimit,
             Issue = lease is null ? null : lease.Issue,
         };

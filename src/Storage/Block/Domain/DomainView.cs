@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Domain;
@@ -6,6 +7,14 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <summary>All volumes of a domain at one moment, and how to say them to people.</summary>
 sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray<VolumeInfo> Volumes)
 {
+    static readonly ConditionalWeakTable<VolumeGroup, VolumeIndex> Indexes = [];
+
+    ILookup<Guid, VolumeInfo> ByUuid => field ??= Volumes.ToLookup(volume => volume.Uuid);
+
+    ILookup<string?, VolumeInfo> ByAlias => field ??= Volumes.ToLookup(volume => volume.Alias);
+
+    HashSet<Guid> Parents => field ??= [.. Volumes.Select(volume => volume.Parent).Where(parent => parent != Guid.Empty)];
+
     public static Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group) =>
         JoinAsync(domain, group, [.. group.LogicalVolumes.Select(Facts)]);
 
@@ -16,22 +25,33 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     }
 
     /// <summary>A view that is right for one volume, and reads only the slots that matter to it.</summary>
-    /// <param name="reference">Anything but a whole uuid needs all slots: aliases are stored there.</param>
-    public static async Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group, string? reference)
+    /// <param name="reference">Aliases are stored in the slots, so they need all of them, except on the SPM's host.</param>
+    public static async Task<DomainView> ReadAsync(PoolDomain domain, VolumeGroup group, string? reference)
     {
         if (Guid.TryParseExact(reference, "D", out var uuid) && group.Find($"{uuid}") is not null)
         {
-            var facts = VolumeCatalogue.Around($"{uuid}", group.LogicalVolumes.Select(Facts));
-            var view = await JoinAsync(domain, group, facts);
-            // The slot's word counts, and a damaged or half written one may name a parent that the tags do not.
-            if (facts.Count == group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name))
-                || view.Volumes.All(volume => volume.Parent == Guid.Empty || view.Find(volume.Parent) is not null))
-            {
-                return view;
-            }
+            return await AroundAsync(domain, group, [uuid]);
         }
-        return await ReadAsync(domain, group);
+        return reference is not null && domain.SpmView()?.Called(reference).ToList() is [var named]
+            && await AroundAsync(domain, group, [named.Uuid]) is var view && view.Called(reference).Any()
+            ? view : await ReadAsync(domain, group);
     }
+
+    /// <summary>A view that is right for these volumes and their chains.</summary>
+    public static async Task<DomainView> AroundAsync(StorageDomain domain, VolumeGroup group, IReadOnlyList<Guid> volumes)
+    {
+        var index = Indexes.GetValue(group, static text => new VolumeIndex(text.LogicalVolumes.Select(Facts)));
+        var view = await JoinAsync(domain, group, index.Around(volumes, withClones: false));
+        // A template is read-only whether it has children or not.
+        if (volumes.Select(view.Find).Any(volume => volume is not (null or { Slot.Role: VolumeRole.Shared }) && index.HasClones(volume)))
+        {
+            view = await JoinAsync(domain, group, index.Around(volumes, withClones: true));
+        }
+        // The slot's word counts, and a damaged or half written one may name a parent that the tags do not.
+        return view.Parents.All(parent => view.Find(parent) is not null) ? view : await ReadAsync(domain, group);
+    }
+
+    public IEnumerable<VolumeInfo> Called(string alias) => ByAlias[alias];
 
     public static VolumeFacts Facts(LogicalVolume lv) => new(lv.Name, lv.Tags, lv.SizeBytes);
 
@@ -46,7 +66,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         _ => throw new InvalidOperationException("a closed set of resolutions"),
     };
 
-    public VolumeInfo? Find(Guid volume) => Volumes.FirstOrDefault(other => volume != Guid.Empty && other.Uuid == volume);
+    public VolumeInfo? Find(Guid volume) => volume == Guid.Empty ? null : ByUuid[volume].FirstOrDefault();
 
     /// <returns>Why the image of a volume may not be opened. Null when it may, and for a volume that has none yet or any more, or that this host
     /// does not see all of.</returns>
@@ -58,7 +78,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     /// <param name="activeOn">Hosts that have it active, for people.</param>
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>
-        VolumeDescription.Describe(volume, !ImageChain.ChildrenOf(volume.Uuid, Volumes).IsEmpty, MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
+        VolumeDescription.Describe(volume, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
 
     /// <summary>The most its LV may become; what it has when the slot cannot be believed.</summary>
     public static long MaximumBytes(VolumeInfo volume, long extentBytes) => volume.Slot switch

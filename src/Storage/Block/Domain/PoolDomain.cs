@@ -117,6 +117,9 @@ sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
     /// <summary>What this process has seen of the metadata.</summary>
     public SeenMetadata Seen { get; }
 
+    /// <summary>All volumes without a read, while this host is SPM and therefore the only writer of slots; otherwise null.</summary>
+    public Func<DomainView?> SpmView { get; set; } = () => null;
+
     /// <summary>What is on the LUN now. While the headers say what they said at the last call, no text is read again.</summary>
     /// <remarks>A header names its text by place, length and checksum, and each commit writes both.</remarks>
     public async ValueTask<VolumeGroupRead> ReadMetadataAsync()

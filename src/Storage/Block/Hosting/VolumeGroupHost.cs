@@ -134,7 +134,7 @@ sealed class VolumeGroupHost(
         }
         return Guid.TryParseExact(reference, "D", out var uuid)
             ? activator.Find(uuid)
-            : activator.Find((await LunReader.ViewAsync(domain)).Find(reference).Uuid);
+            : activator.Find((await LunReader.ViewAsync(domain, reference)).Find(reference).Uuid);
     }
 
     static ActiveVolumeReply Describe(ActiveVolume active) => new(

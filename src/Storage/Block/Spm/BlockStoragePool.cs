@@ -59,6 +59,7 @@ sealed class BlockStoragePool : LeadingPool
         var fencing = new HostFencing(term, membership, power, counters, clock);
         var hosts = new HostRemoval(membership, term.Fence, async host => !(await StoredActivations.ReadAsync(term.Domain, host)).IsIdle);
         var trim = new FreeSpaceTrim(term, maps, () => membership.Generation, imager, removal, choice, clock, membership.Identity.Name);
+        removal.Freed = new FreedSpaceDiscard(term, trim, isOffline: membership.Identity.Url.Length == 0, clock, log).AfterAsync;
         var handlers = LunReader
             .HandlersOf(() => Task.FromResult(term.Volumes.View()), () => Task.FromResult(term.Domain), () => term.Domain.Lun)
             .On<ExtendVolumeRequest, ExtendVolumeReply>(ExtendAsync)
@@ -89,7 +90,7 @@ sealed class BlockStoragePool : LeadingPool
 
     protected override VolumeInfo? Find(Guid volume) => term.Volumes.Find(volume);
 
-    protected override IEnumerable<VolumeInfo> Called(string alias) => term.Volumes.View().Volumes.Where(volume => volume.Alias == alias);
+    protected override IEnumerable<VolumeInfo> Called(string alias) => term.Volumes.View().Called(alias);
 
     protected override MoveSource Source(RequestId? id) => new VolumeGroupSource(term, work, removal, id);
 

@@ -17,7 +17,8 @@ sealed class FreeSpaceTrim(
     /// <summary>A batch takes at most this part of the free space, so that guests can still be extended.</summary>
     const int Share = 4;
 
-    public async Task<TrimReply> TrimAsync(TrimRequest request)
+    /// <param name="within">Only these extents, as far as they are free; in order. Null for all.</param>
+    public async Task<TrimReply> TrimAsync(TrimRequest request, IReadOnlyList<ExtentRun>? within = null)
     {
         if (request.Device < 0 || request.Extent < 0)
         {
@@ -27,7 +28,7 @@ sealed class FreeSpaceTrim(
         var operation = term.Journal.Begin(OperationKind.Create, null, volume, 0, 0);
         try
         {
-            return await DiscardAsync(request, $"{volume}", slot, operation);
+            return await DiscardAsync(request, within, $"{volume}", slot, operation);
         }
         finally
         {
@@ -46,7 +47,8 @@ sealed class FreeSpaceTrim(
         }
     }
 
-    async Task<TrimReply> DiscardAsync(TrimRequest from, string name, int slot, JournalRecord.Begun operation)
+    async Task<TrimReply> DiscardAsync(
+        TrimRequest from, IReadOnlyList<ExtentRun>? within, string name, int slot, JournalRecord.Begun operation)
     {
         await using var hold = await SlotHold.TryTakeAsync(maps, slot, generation)
             ?? throw Refusal.Conflict($"slot {slot} is still in use on this node by a deleted volume; try again in a moment.");
@@ -55,7 +57,7 @@ sealed class FreeSpaceTrim(
         List<ExtentRun>? runs = null;
         var result = await term.Worker.SubmitAsync($"trim as {name}", draft =>
             draft.FreeExtents < Share ? new EditOutcome.NoSpace(Share, draft.FreeExtents)
-            : draft.Give(name, id, runs = NextBatch(draft, from), tags, clock.GetUtcNow(), host), operation);
+            : draft.Give(name, id, runs = NextBatch(draft, from, within), tags, clock.GetUtcNow(), host), operation);
         if (runs is [])
         {
             return new TrimReply(0, null, []);
@@ -66,15 +68,23 @@ sealed class FreeSpaceTrim(
         return new TrimReply(taken.SizeBytes, new TrimRequest(runs![^1].PvIndex, runs[^1].End), unsupported);
     }
 
-    static List<ExtentRun> NextBatch(VolumeGroupDraft draft, TrimRequest from)
+    static List<ExtentRun> NextBatch(VolumeGroupDraft draft, TrimRequest from, IReadOnlyList<ExtentRun>? within)
     {
         var left = Math.Min(draft.FreeExtents / Share, BatchBytes / draft.From.ExtentSizeBytes);
         List<ExtentRun> runs = [];
-        foreach (var run in draft.FreeRunsFrom(from.Device, from.Extent).Take(BatchRuns).TakeWhile(_ => left > 0))
+        var free = draft.FreeRunsFrom(from.Device, from.Extent)
+            .SelectMany(run => within?.Select(other => Common(run, other)).Where(common => common.Length > 0) ?? [run]);
+        foreach (var run in free.Take(BatchRuns).TakeWhile(_ => left > 0))
         {
             runs.Add(run with { Length = Math.Min(run.Length, left) });
             left -= runs[^1].Length;
         }
         return runs;
+    }
+
+    static ExtentRun Common(ExtentRun one, ExtentRun other)
+    {
+        var start = Math.Max(one.Start, other.Start);
+        return new ExtentRun(one.PvIndex, start, one.PvIndex == other.PvIndex ? Math.Min(one.End, other.End) - start : 0);
     }
 }

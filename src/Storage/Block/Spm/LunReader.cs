@@ -104,7 +104,14 @@ sealed class LunReader(ILun lun) : IStoragePool
         }
     }
 
-    static async Task<DomainView> ViewAsync(PoolDomain domain, VolumeGroupRead read, string? only)
+    /// <inheritdoc cref="DomainView.AroundAsync"/>
+    public static async Task<DomainView> AroundAsync(PoolDomain domain, IReadOnlyList<Guid> volumes) =>
+        await DomainView.AroundAsync(domain, Checked(domain, await domain.ReadMetadataAsync()), volumes);
+
+    static Task<DomainView> ViewAsync(PoolDomain domain, VolumeGroupRead read, string? only) =>
+        DomainView.ReadAsync(domain, Checked(domain, read), only);
+
+    static VolumeGroup Checked(PoolDomain domain, VolumeGroupRead read)
     {
         if (read.Group is not { } group)
         {
@@ -120,7 +127,7 @@ sealed class LunReader(ILun lun) : IStoragePool
             throw Refusal.Damaged($"{domain.Lun.Path}: {moved}. Stop this node and run 'spm domain check --lun'.");
         }
         domain.Seen.Saw(group);
-        return await DomainView.ReadAsync(domain, group, only);
+        return group;
     }
 
     public static async Task<IReadOnlyList<VolumeReply>> DescribeAsync(DomainView view)

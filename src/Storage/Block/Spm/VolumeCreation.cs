@@ -110,6 +110,7 @@ sealed class VolumeCreation(
 
     async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, RequestId? id, Filling filling)
     {
+        DomainRules.Admit(work.Rules, wanted, origin);
         await using var kept = await origin.KeepAsync(work);
         origin.Recheck(work);
         if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })

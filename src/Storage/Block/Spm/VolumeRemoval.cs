@@ -10,6 +10,9 @@ sealed class VolumeRemoval(
 {
     readonly HashSet<Guid> underWay = [];
 
+    /// <summary>Called after a volume has lost extents that were not discarded, with the volume as it was.</summary>
+    public Func<LogicalVolume?, Task> Freed { get; set; } = _ => Task.CompletedTask;
+
     /// <param name="id">R24: who asks; null when the caller counts none.</param>
     /// <param name="wipe">Overwrite it with zeros first, so that nobody who gets the extents can read what was there.</param>
     /// <param name="discard">Tell the storage that the contents are not needed any more.</param>
@@ -73,7 +76,9 @@ sealed class VolumeRemoval(
             }
             var zero = wipe || volume.Tags.Removal == RemovalMark.ZeroThenRemove;
             var kept = zero || discard ? await EmptyAsync(volume.Uuid, operation, zero, discard, told) : [];
+            var before = term.Volumes.Group.Find(volume.Name);
             var deleted = await RemoveAsync(volume, id, request);
+            await Freed(discard ? null : before);
             return kept.Count == 0 ? deleted : deleted with { NotDiscarded = kept };
         }
         finally
@@ -284,6 +289,7 @@ sealed class VolumeRemoval(
                 operations.Select(operation => new JournalRecord.Ended(operation.Operation, OperationOutcome.Undone)));
             throw;
         }
+        var before = term.Volumes.Group;
         var result = await term.Worker.SubmitAsync(
             $"remove {volumes[0].Name}",
             draft => Together(draft, volumes, (on, volume) => on.Find(volume.Name) is { } now && VolumeTags.Parse(now.Tags, out _).Removal == RemovalMark.None
@@ -294,6 +300,7 @@ sealed class VolumeRemoval(
         {
             throw PoolRefusals.Of(result, $"volume {volumes[0].Name} was not deleted", term.Volumes.Group);
         }
+        await Task.WhenAll(volumes.Select(volume => Freed(before.Find(volume.Name))));
     }
 
     async Task ChangeTogetherAsync(

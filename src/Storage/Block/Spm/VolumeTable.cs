@@ -12,6 +12,8 @@ sealed class VolumeTable
     readonly HashSet<int> reserved = [];
     readonly Lock guard = new();
     readonly SemaphoreSlim changing = new(1);
+    volatile CachedView? cached;
+    int slotReads;
 
     VolumeTable(PoolDomain domain, PoolWorker worker, IEnumerable<KeyValuePair<int, SlotReading>> slots)
     {
@@ -32,11 +34,15 @@ sealed class VolumeTable
     {
         while (true)
         {
-            var group = Group;
+            var (group, reads) = (Group, Volatile.Read(ref slotReads));
+            if (cached is { } last && ReferenceEquals(last.View.Group, group) && last.SlotReads == reads)
+            {
+                return last.View;
+            }
             var volumes = VolumeCatalogue.Join(domain.Uuid, group.LogicalVolumes.Select(DomainView.Facts), slots.GetValueOrDefault);
             if (!volumes.Any(volume => IsTorn(volume, group)))
             {
-                return new DomainView(domain, group, volumes);
+                return (cached = new(new DomainView(domain, group, volumes), reads)).View;
             }
         }
     }
@@ -128,7 +134,13 @@ sealed class VolumeTable
         }
     }
 
-    async Task ReadSlotAsync(int slot) => slots[slot] = await new SlotStore(domain.Slots, domain.Uuid).ReadAsync(slot);
+    async Task ReadSlotAsync(int slot)
+    {
+        slots[slot] = await new SlotStore(domain.Slots, domain.Uuid).ReadAsync(slot);
+        Interlocked.Increment(ref slotReads);
+    }
+
+    sealed record CachedView(DomainView View, int SlotReads);
 
     VolumeInfo Join(VolumeGroup group, LogicalVolume lv) =>
         VolumeCatalogue.Join(domain.Uuid, Lineage(group, lv).Select(DomainView.Facts), slots.GetValueOrDefault).FirstOrDefault(volume => volume.Name == lv.Name)

@@ -5,6 +5,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
 {
     public override long ExtentBytes => term.Volumes.Group.ExtentSizeBytes;
 
+    public override SpaceTags Rules => SpaceTags.Parse(term.Volumes.Group.Tags);
+
     public override IReadOnlyList<VolumeInfo> Volumes => term.Volumes.View().Volumes;
 
     public override VolumeInfo Find(string reference) => term.Volumes.Find(reference);
@@ -72,7 +74,12 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     public override Task ExtendAsync(VolumeInfo volume, long bytes) => CommitAsync("extend", volume.Name, draft =>
         SpaceRules.Refuse(draft, volume.Name, bytes / ExtentBytes, SpaceUse.Person) ?? draft.Extend(volume.Name, bytes / ExtentBytes));
 
-    public override Task ReduceAsync(VolumeInfo volume, long bytes) => CommitAsync("reduce", volume.Name, draft => draft.Reduce(volume.Name, bytes / ExtentBytes));
+    public override async Task ReduceAsync(VolumeInfo volume, long bytes)
+    {
+        var before = term.Volumes.Group.Find(volume.Name);
+        await CommitAsync("reduce", volume.Name, draft => draft.Reduce(volume.Name, bytes / ExtentBytes));
+        await removal.Freed(before);
+    }
 
     /// <summary>The slot first: its word counts.</summary>
     public override async Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent)

@@ -125,6 +125,7 @@ sealed class SpmTerm : ITerm
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));
             fence.Deposed = plan.IsInterim ? plan.Tags.Open!.Host : null;
             await (plan.IsOpen ? terms!.OpenAsync(fence, plan.WasFalselySuspected, clock.GetUtcNow()) : Task.CompletedTask);
+            domain.SpmView = () => fence.Deposed is null && fence.MayWrite() ? volumes.View() : null;
             return new TermStart.Begun(new SpmTerm(domain, fence, worker, volumes, journal!)
             {
                 Notes = notes, Review = terms is null ? null : ended => plan.OutdatedAsync(terms, worker, clock, ended),

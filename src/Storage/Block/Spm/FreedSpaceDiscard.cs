@@ -1,0 +1,45 @@
+using Microsoft.Extensions.Logging;
+
+namespace OvirtSpm.Storage.Block.Spm;
+
+/// <summary>The rule <c>--discard on</c>: trims the extents that a volume has lost.</summary>
+/// <remarks>This follows the commit that frees them, so that a failed or interrupted discard never blocks a deletion or a merge.</remarks>
+/// <param name="isOffline">The term ends with the request, so nothing can continue in the background.</param>
+sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline, TimeProvider clock, ILogger log)
+{
+    /// <summary>Well below the time that callers wait for a reply.</summary>
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    readonly SemaphoreSlim one = new(1);
+
+    /// <param name="before">The volume as it was. Extents that it still has are skipped.</param>
+    public async Task AfterAsync(LogicalVolume? before)
+    {
+        if (before is { IsLinear: true } && SpaceTags.Parse(term.Volumes.Group.Tags).Discards)
+        {
+            var discarding = DiscardAsync(before);
+            await (isOffline ? discarding : Task.WhenAny(discarding, Task.Delay(Patience, clock)));
+        }
+    }
+
+    async Task DiscardAsync(LogicalVolume before)
+    {
+        var runs = before.Runs.OrderBy(run => (run.PvIndex, run.Start)).ToList();
+        await one.WaitAsync();
+        try
+        {
+            for (TrimRequest? next = new(); next is not null;)
+            {
+                next = (await trim.TrimAsync(next, runs)).Next;
+            }
+        }
+        catch (Exception failed) when (failed is Refusal or IOException)
+        {
+            log.Warn($"the space freed by volume {before.Name} was not discarded; run 'spm domain trim' later: {failed.Message}");
+        }
+        finally
+        {
+            one.Release();
+        }
+    }
+}

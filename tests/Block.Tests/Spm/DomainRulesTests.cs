@@ -1,0 +1,104 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Tests.Doubles;
+
+namespace OvirtSpm.Block.Tests.Spm;
+
+public sealed class DomainRulesTests
+{
+    const long Gib = 1L << 30, Tib = 1L << 40;
+
+    static CreateVolumeRequest New(string alias, long bytes = Gib, string format = "cow") =>
+        new($"{Guid.NewGuid()}", null, bytes, format, alias);
+
+    static async Task RefusedAsync(string words, Task asked) =>
+        Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(() => asked)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_closed_domain_refuses_new_disks_and_serves_its_own()
+    {
+        var (pool, _, _) = await TestPool.LeadAsync();
+        await pool.AskAsync(New("disk"));
+        await pool.AskAsync(New("template"));
+        await pool.AskAsync(new VolumeChange.Share { Volume = "template" });
+        await pool.AskAsync(new SpaceRequest(State: "closed"));
+
+        Assert.Equal("closed", (await pool.AskAsync(new GetDomainRequest())).Space.State);
+        await RefusedAsync("--state active", pool.AskAsync(New("new")));
+        await RefusedAsync("is closed", pool.AskAsync(New("clone") with { Parent = "template" }));
+        await RefusedAsync("is closed", pool.AskAsync(New("copy") with { Source = "disk" }));
+        await pool.AskAsync(new ExtendVolumeRequest(Gib, null, null, null) { Volume = "disk" });
+        await pool.AskAsync(new VolumeChange.Freeze("monday") { Volume = "disk" });
+        await pool.AskAsync(new VolumeChange.Squash("monday") { Volume = "disk" });
+        await pool.AskAsync(new SpaceRequest(State: "active"));
+        await pool.AskAsync(New("new"));
+    }
+
+    [Fact]
+    public async Task A_disk_above_8_TiB_needs_a_higher_limit()
+    {
+        var (pool, _, _) = await TestPool.LeadAsync();
+        await pool.AskAsync(New("raw", format: "raw"));
+        await RefusedAsync("--max-disk-size", pool.AskAsync(New("large", 9 * Tib)));
+        await RefusedAsync("is 8 TiB", pool.AskAsync(new ExtendVolumeRequest(9 * Tib, null, null, null) { Volume = "raw" }));
+        await RefusedAsync("from 8T to 64T", pool.AskAsync(new SpaceRequest(MaxDiskBytes: 65 * Tib)));
+        await pool.AskAsync(new SpaceRequest(MaxDiskBytes: 16 * Tib));
+
+        Assert.Equal(9 * Tib, (await pool.AskAsync(New("large", 9 * Tib))).VirtualSizeBytes);
+        await RefusedAsync("is 16 TiB", pool.AskAsync(new VolumeChange.Resize(17 * Tib) { Volume = "large" }));
+        await RefusedAsync("virtual size of 9 TiB", pool.AskAsync(new SpaceRequest(MaxDiskBytes: 8 * Tib)));
+    }
+
+    [Fact]
+    public async Task The_discard_rule_discards_exactly_what_a_deletion_frees()
+    {
+        var host = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        host.Removal.Freed = new FreedSpaceDiscard(host.Term, host.Trim, isOffline: true, TimeProvider.System, host.Notes).AfterAsync;
+        var (first, second) = (await host.CreateAsync("raw"), await host.CreateAsync("raw"));
+        var group = host.Term.Volumes.Group;
+
+        await host.Removal.DeleteAsync($"{first}");
+        await SpaceSetting.SetAsync(host.Term, new SpaceRequest(Discard: true));
+        await host.Removal.DeleteAsync($"{second}");
+
+        Assert.Equal(VolumeExtension.Segments(group, group.Find($"{second}")!), host.Discarded);
+        Assert.Empty(host.Term.Volumes.View().Volumes);
+    }
+
+    [Fact]
+    public async Task R41_a_rule_waits_until_every_host_has_announced_that_it_knows_it()
+    {
+        var (pool, term, _) = await TestPool.LeadAsync();
+        var (id, machine) = (term.Domain.Superblock.Pool, Guid.NewGuid());
+        await new HostRecordStore(term.Domain).PublishAsync(
+            sequence => new HostRecord(id, 7, 2, sequence, machine, machine, "rack7", "http://rack7", "1.0.0", WatchdogKind.None, 0, 1), 7);
+        Task AnnounceAsync(ulong generation, bool knows) => new MemberRecordStore(term.Domain).PublishAsync(
+            7, sequence => new MemberRecord(id, 7, generation, sequence, machine, new string('A', 64), "", 0, FollowsStorageChanges: knows));
+
+        await AnnounceAsync(1, knows: true);
+        await RefusedAsync("'rack7' (host id 7)", pool.AskAsync(new SpaceRequest(State: "closed")));
+        await AnnounceAsync(2, knows: false);
+        await RefusedAsync("earlier release", pool.AskAsync(new SpaceRequest(Discard: true)));
+        await AnnounceAsync(2, knows: true);
+        Assert.True((await pool.AskAsync(new SpaceRequest(Discard: true))).Discard);
+    }
+
+    [Fact]
+    public async Task A_look_up_reads_only_the_slots_of_its_own_chain()
+    {
+        var (pool, term, _) = await TestPool.LeadAsync();
+        var template = await pool.AskAsync(New("template", 1 << 20));
+        await pool.AskAsync(new VolumeChange.Share { Volume = "template" });
+        foreach (var name in new[] { "a", "b", "c" })
+        {
+            await pool.AskAsync(New(name, 0) with { Parent = "template" });
+        }
+
+        Assert.Equal(["template", "b"], (await LunReader.ViewAsync(term.Domain, "b")).Volumes.Select(volume => volume.Alias));
+        Assert.Single((await LunReader.ViewAsync(term.Domain, template.Volume)).Volumes);
+        await pool.AskAsync(new VolumeChange.Describe("b") { Volume = "c" });
+        Assert.Equal(2, (await LunReader.ViewAsync(term.Domain, "b")).Called("b").Count());
+    }
+}
