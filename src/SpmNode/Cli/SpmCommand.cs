@@ -15,6 +15,7 @@ public static class SpmCommand
         ["join"] = () => StorageKinds.Command("join"),
         ["doctor"] = DoctorVerb.Create,
         ["domain"] = DomainVerbs.Create,
+        ["disk"] = DiskVerbs.Create,
         ["volume"] = VolumeVerbs.Create,
         ["snapshot"] = SnapshotVerbs.Create,
         ["template"] = TemplateVerbs.Create,
@@ -33,6 +34,7 @@ public static class SpmCommand
         ["demo"] = DemoVerb.Create,
         ["bench"] = BenchVerbs.Create,
         ["manual"] = ManualVerb.Create,
+        ["complete"] = () => Manual.NameCompletion.Create(Create),
     };
 
     /// <param name="first">The first word that was typed. If it names a group, the others are not built: compiling them is most of a short command's time.</param>

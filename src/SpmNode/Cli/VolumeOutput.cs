@@ -1,9 +1,7 @@
-using System.Text.RegularExpressions;
-
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary>Prints volumes as tables or as JSON.</summary>
-static partial class VolumeOutput
+static class VolumeOutput
 {
     static string[][] GrowthRows(GrowthReply growth) =>
     [
@@ -35,7 +33,7 @@ static partial class VolumeOutput
             {
                 id(v.Volume), v.Role, v.Parent is { } parent ? id(parent) : "", v.Format,
                 SizeText.Format(v.VirtualSizeBytes), SizeText.Format(v.AllocatedBytes), v.State,
-                string.Join(", ", v.ActiveOn.Select(host => HostId().Replace(host, ""))), v.Alias ?? "",
+                string.Join(", ", DiskSummary.HostsOf(v)), v.Alias ?? "",
             }));
         foreach (var volume in volumes.Where(v => v.Problems.Count > 0))
         {
@@ -87,8 +85,4 @@ static partial class VolumeOutput
             .. volume.Problems.Select(problem => new[] { "problem", problem }),
         ]);
     }
-
-    /// <summary>Hosts have names; 'spm volume info' shows their ids, too.</summary>
-    [GeneratedRegex(@" \(host id \d+\)")]
-    private static partial Regex HostId();
 }

@@ -6,6 +6,8 @@ namespace OvirtSpm.SpmNode.Manual;
 /// <summary>Completion for fish, with what each word means.</summary>
 static class FishCompletion
 {
+    const string Names = $"-a '(__{Verb.Program}_names)'";
+
     public static string Of(Command root)
     {
         var text = new StringBuilder($$"""
@@ -22,6 +24,10 @@ static class FishCompletion
                 test "$typed" = "$argv"; and return
                 not set -q _flag_e; and string match -q -- "$argv *" "$typed"
             end
+            function __{{Verb.Program}}_names
+                set -l typed (commandline -opc)
+                $typed[1] complete -- $typed[2..] 2>/dev/null
+            end
 
             """);
         foreach (var verb in Verb.All(root))
@@ -35,11 +41,17 @@ static class FishCompletion
             {
                 text.Append($"complete -c {Verb.Program} -f -n {Quoted($"__{Verb.Program}_at {Quoted(at)}")} -a {word}\n");
             }
+            if (NameCompletion.TakesNames(verb))
+            {
+                var files = verb.Command.Arguments.Any(argument => argument.Name == "file") ? "" : " -f";
+                text.Append($"complete -c {Verb.Program}{files} -n {Quoted($"__{Verb.Program}_at {Quoted(at)}")} {Names}\n");
+            }
             foreach (var option in verb.Options)
             {
                 var names = Verb.NamesOf(option).Where(name => name.StartsWith("--", StringComparison.Ordinal)).Select(name => $" -l {name[2..]}");
                 var words = Verb.WordsOf(option);
-                var value = !Verb.TakesValue(option) ? "" : words.Count > 0 ? $" -x -a {Quoted(string.Join(' ', words))}" : " -r";
+                var value = !Verb.TakesValue(option) ? "" : words.Count > 0 ? $" -x -a {Quoted(string.Join(' ', words))}"
+                    : NameCompletion.TakesNames(verb.Command, option) ? $" -x {Names}" : " -r";
                 text.Append($"complete -c {Verb.Program} -n {Quoted($"__{Verb.Program}_at{(at.Length == 0 ? " -e" : "")} {Quoted(at)}")}{string.Concat(names)}{value} -d {Quoted(option.Description)}\n");
             }
         }

@@ -42,6 +42,7 @@ public sealed partial class ManualTests
             File.WriteAllLines(Path.Combine(folder.FullName, "typed"), cases.Select(one => one.Typed));
             const string Ask = """
                 source "$1/spm" || exit 1
+                spm() { :; }
                 while read -r line; do
                     COMP_WORDS=($line '') COMP_CWORD=$(wc -w <<<"$line")
                     _spm && echo "${COMPREPLY[*]}"

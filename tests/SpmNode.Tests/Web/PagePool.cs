@@ -69,7 +69,15 @@ sealed class PagePool : IOtherHosts
     }
 
     public static GuestReply Guest(string name, VolumeReply volume, string state = "running", string disk = "quiet", string? why = null, bool isError = false) => new(
-        name, $"/run/{name}.qmp", state, [new(volume.Volume, disk, volume.AllocatedBytes, volume.AllocatedBytes * 7 / 10, null, 3, 41, null, [])], why, isError, "auto_resume");
+        name, $"/run/{name}.qmp", state, [new(volume.Volume, disk, volume.AllocatedBytes, volume.AllocatedBytes * 7 / 10, null, 3, 41, null, [8, 12, 41])], why, isError, "auto_resume");
+
+    /// <summary>Puts a snapshot of 1 GiB directly below a disk.</summary>
+    public void Snapshot(string disk, string name)
+    {
+        var at = Volumes.FindIndex(volume => volume.Alias == disk);
+        Volumes.Add(Volumes[at] with { Volume = $"{Guid.NewGuid()}", Role = "internal", Alias = $"{disk}@{name}", AllocatedBytes = GiB });
+        Volumes[at] = Volumes[at] with { Parent = Volumes[^1].Volume };
+    }
 
     /// <summary>Writes and has got more space.</summary>
     public void Grow(string guest, long bytes)
