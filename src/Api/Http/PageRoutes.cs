@@ -11,6 +11,7 @@ static class PageRoutes
     public static void Map(WebApplication app, INodeService node, ApiDoors doors)
     {
         var readings = new LiveReadings(new NodeSight(node, doors.Others), TimeProvider.System);
+        _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping);
         // Of no use to programs: they have the rest of the API.
         var page = app.MapGroup("").ExcludeFromDescription();
         page.MapGet("/", Role.None, (HttpContext http) => PageFiles.SendAsync(http, PageFiles.Start));

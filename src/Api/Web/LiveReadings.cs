@@ -43,6 +43,8 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
 
     public LiveRows Rows { get; } = new();
 
+    public SpaceHistory Space { get; } = new(pool, clock);
+
     /// <summary>Until it is disposed of, the rows are kept up to date.</summary>
     public IDisposable Look()
     {
@@ -161,6 +163,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
             self = own.Status.HostId;
             answers[self] = new HostAnswer(own, null);
             PoolPicture.Draw(Rows, own.Status, hosts, answers, troubles);
+            Rows.Put("history", Space.Samples);
         }
         drawn.TrySetResult();
     }
@@ -199,7 +202,8 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         var began = clock.GetTimestamp();
         try
         {
-            Rows.Put("volumes", (await OfLunAsync("the volumes", pool.VolumesAsync())).Select(volume => (volume.Volume, (object)VolumeRow.Of(volume))));
+            var disks = DiskSummary.Of(await OfLunAsync("the volumes", pool.VolumesAsync()));
+            Rows.Put("volumes", disks.Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }
         finally
         {

@@ -10,12 +10,14 @@ static class PoolPicture
         var looks = answers.Where(answer => answer.Value.Look is not null).Select(answer => answer.Value.Look!).OrderBy(look => look.Status.HostId).ToList();
         var leader = looks.Find(look => look.Status.Role == HostLook.Leading);
         rows.Put("node", new NodeRow(
-            own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own), own.FailoverBoundSeconds));
+            own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own), own.FailoverBoundSeconds,
+            own.Kind));
         rows.Put("warnings", WarningsOf(looks, troubles));
         rows.Put("hosts", hosts.Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
         rows.Put("guests", looks.SelectMany(look => look.Guests.Select(guest => ($"{look.Status.HostId}/{guest.Name}", (object)new GuestRow(
             guest.Name, look.Status.Name, guest.State, guest.Why, guest.StorageError, [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
         rows.Put("disks", Disks(looks));
+        rows.Put("latency", LatencyRow.Of(looks.SelectMany(look => look.Guests)));
         if (leader is not null)
         {
             rows.Put("space", leader.Status.Space is { } space ? [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })] : []);
@@ -57,7 +59,8 @@ static class PoolPicture
 
 /// <param name="Silent">Seconds since the SPM's lease was seen to be renewed; null while that is as it should be.</param>
 /// <param name="Bound">Seconds from a crash of the SPM to the next one, at most.</param>
-sealed record NodeRow(string Domain, string Name, string Role, int? LeaderId, string? LeaderName, double? Silent, double Bound);
+sealed record NodeRow(
+    string Domain, string Name, string Role, int? LeaderId, string? LeaderName, double? Silent, double Bound, string Kind);
 
 sealed record WarningRow(string Text, string Level, IReadOnlyList<string> Hosts);
 

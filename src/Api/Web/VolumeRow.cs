@@ -1,12 +1,23 @@
 namespace OvirtSpm.Api.Web;
 
-/// <summary>A volume as the page needs it: there are thousands, so the usual is left out. Sizes are bytes.</summary>
+/// <summary>A disk's top volume as the page needs it: there are thousands, so the usual is left out. Sizes are bytes.</summary>
 /// <param name="Size">Of the disk that a guest sees.</param>
 /// <param name="State">Null when it is ready.</param>
 sealed record VolumeRow(
-    string? Alias, long Size, long Allocated, long Maximum, string Format, string? Role, string? State, IReadOnlyList<string>? On, IReadOnlyList<string>? Problems)
+    string? Alias, long Size, long Allocated, long Maximum, string Format, string? Role, string? State, IReadOnlyList<string>? On,
+    IReadOnlyList<string>? Problems, IReadOnlyList<SnapshotRow>? Snapshots)
 {
-    public static VolumeRow Of(VolumeReply volume) => new(
-        volume.Alias, volume.VirtualSizeBytes, volume.AllocatedBytes, volume.MaximumBytes, volume.Format, volume.Role == "leaf" ? null : volume.Role,
-        volume.State == "ready" ? null : volume.State, volume.ActiveOn is { Count: > 0 } on ? on : null, volume.Problems is { Count: > 0 } wrong ? wrong : null);
+    public static VolumeRow Of(DiskSummary disk)
+    {
+        var top = disk.Top;
+        return new(
+            top.Alias, top.VirtualSizeBytes, top.AllocatedBytes, top.MaximumBytes, top.Format, top.Role == "leaf" ? null : top.Role,
+            top.State == "ready" ? null : top.State, OrNull(disk.Hosts), OrNull(disk.Problems),
+            OrNull([.. disk.Snapshots.Select(one =>
+                new SnapshotRow(one.Volume, DiskSummary.SnapshotName(one), one.VirtualSizeBytes, one.AllocatedBytes))]));
+    }
+
+    static IReadOnlyList<T>? OrNull<T>(IReadOnlyList<T> items) => items.Count > 0 ? items : null;
 }
+
+sealed record SnapshotRow(string Uuid, string Name, long Size, long Allocated);

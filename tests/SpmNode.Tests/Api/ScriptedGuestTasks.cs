@@ -11,11 +11,21 @@ sealed class ScriptedGuestTasks : IGuestTasks
         Guest = new("g", "for its reader", 1.5, Frozen: false, [new("v", "i", null, 1, "/s", null, null)]),
     };
 
-    public Task<TaskReply> BeginAsync(GuestWork asked) => Task.FromResult(backup);
+    public List<GuestWork> Begun { get; } = [];
+
+    /// <summary>Set to make every task fail.</summary>
+    public string? Error { get; set; }
+
+    public Task<TaskReply> BeginAsync(GuestWork asked)
+    {
+        Begun.Add(asked);
+        return Task.FromResult(backup);
+    }
 
     public IReadOnlyList<TaskReply> List() => [];
 
-    public Task<TaskReply> GetAsync(string task, TimeSpan wait) => Task.FromResult(backup);
+    public Task<TaskReply> GetAsync(string task, TimeSpan wait) =>
+        Task.FromResult(Error is null ? backup : backup with { State = "failed", Error = Error });
 
     public TaskReply Cancel(string task) => backup;
 

@@ -17,6 +17,9 @@ sealed class ScriptedNode : INodeService
 
     public IEnumerable<ExtendVolumeRequest> Extends => Asked.OfType<ExtendVolumeRequest>();
 
+    /// <summary>The host that has every disk active.</summary>
+    public int? Writer { get; set; } = 1;
+
     public double Margin { get; set; } = 1;
 
     public string? LeaderUrl { get; set; }
@@ -122,7 +125,7 @@ sealed class ScriptedNode : INodeService
         ListGrantsRequest => new AccessReply("p", [new(1, "a", "viewer", default, null, null, "p")]),
         AddGrantRequest asked => new GrantReply(1, asked.Name, asked.Role, default, asked.Ends, asked.By, "p"),
         RemoveGrantRequest asked => new GrantReply(1, asked.Name, "viewer", default, null, null, null),
-        ListSnapshotsRequest asked => new SnapshotsReply(asked.Volume, null, 1, [new("monday", Volume.Volume, default, 1, 2, "ready")]),
+        ListSnapshotsRequest asked => new SnapshotsReply(asked.Volume, null, Writer, [new("monday", Volume.Volume, default, 1, 2, "ready")]),
         LiveStep asked => new LiveStepReply(asked.Task),
         AuthorityRequest => Trusted,
         RebuildLeasesRequest => new RebuildLeasesReply(["a"], []),

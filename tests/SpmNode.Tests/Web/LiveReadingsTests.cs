@@ -25,6 +25,25 @@ public sealed class LiveReadingsTests
     }
 
     [Fact]
+    public async Task A_follower_keeps_a_day_of_free_space_without_reading_the_volumes()
+    {
+        pool.Leader = 2;
+        pool.Refresh();
+        using var stop = new CancellationTokenSource();
+        var recording = readings.Space.RecordAsync(stop.Token);
+        for (var free = 1; free <= 290; free++)
+        {
+            pool.Space = pool.Space with { FreeBytes = free };
+            await AsyncWait.UntilAsync(() => clock.Timers == 1);
+            clock.Pass(TimeSpan.FromMinutes(5));
+            await AsyncWait.UntilAsync(() => readings.Space.Samples is [.., var last] && last.Free == free);
+        }
+        await stop.CancelAsync();
+        await recording;
+        Assert.Equal((288, 3, 0), (readings.Space.Samples.Count, readings.Space.Samples[0].Free, VolumesRead));
+    }
+
+    [Fact]
     public async Task One_reading_serves_all_who_look_and_nobody_costs_nothing()
     {
         Assert.Equal(0, VolumesRead);

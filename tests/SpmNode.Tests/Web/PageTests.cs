@@ -35,10 +35,10 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var page = await chromium.OpenAsync(served.Url);
         var row = page.Locator("#volumes tbody tr").Filter(new() { Has = page.GetByRole(AriaRole.Rowheader, new() { Name = "db", Exact = true }) });
         await Expect(row).ToContainTextAsync("1.25 GiB");
-        await row.GetByRole(AriaRole.Button).FocusAsync();
+        await row.GetByRole(AriaRole.Button).First.FocusAsync();
         pool.Grow("db", 1L << 30);
         await Expect(row).ToContainTextAsync("2.25 GiB");
-        await Expect(row.GetByRole(AriaRole.Button)).ToBeFocusedAsync();
+        await Expect(row.GetByRole(AriaRole.Button).First).ToBeFocusedAsync();
     }
 
     /// "All is well" must not stay there when nobody says so any more.
@@ -126,7 +126,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#volumes tbody tr")).ToHaveCountAsync(50);
         await page.GetByRole(AriaRole.Searchbox).FillAsync("VM-4321");
         await Expect(page.Locator("#volumes tbody tr")).ToHaveCountAsync(1);
-        await Expect(page.Locator("#volumes-note")).ToHaveTextAsync("1 of 5,000 volumes");
+        await Expect(page.Locator("#volumes-note")).ToHaveTextAsync("1 of 5,000 disks");
     }
 
     [Fact]
@@ -142,6 +142,66 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.GetByRole(AriaRole.Heading).First).ToContainTextAsync(name);
         Assert.Equal(0, await page.Locator("img").CountAsync());
         Assert.Equal(390, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+    }
+
+    [Fact]
+    public async Task A_viewer_sees_each_disk_once_with_its_snapshots_and_the_graphs_but_no_job()
+    {
+        pool.Snapshot("mail", "monday");
+        pool.Snapshot("mail", "tuesday");
+        await using var served = await ServeAsync(Role.Viewer);
+        var page = await chromium.OpenAsync(served.Url);
+        await page.GetByRole(AriaRole.Searchbox).FillAsync("monday");
+        await Expect(page.Locator("#volumes tbody tr"))
+            .ToHaveTextAsync(["mailmailin useon hostb40 GiB4.25 GiB", "tuesdaysnapshot40 GiB1 GiB", "mondaysnapshot40 GiB1 GiB"]);
+        await Expect(page.Locator("#new-disk")).ToBeHiddenAsync();
+        await Expect(page.Locator("#latency-note")).ToHaveTextAsync("18 extends: median 12 ms, longest 41 ms");
+        pool.Space = pool.Space with { FreeBytes = 15L << 30 };
+        await Expect(page.Locator("#free-note")).ToHaveTextAsync("between 15 GiB and 21 GiB");
+    }
+
+    [Fact]
+    public async Task An_operator_creates_snapshots_resizes_and_deletes_a_disk()
+    {
+        pool.Node.Writer = null;
+        pool.Snapshot("scratch", "old");
+        await using var served = await ServeAsync(Role.Operator);
+        var page = await chromium.OpenAsync(served.Url);
+        await SubmitAsync(page, "New disk", " größer ", "Created");
+        await SubmitAsync(page, "Snapshot scratch", "new", "Took a snapshot");
+        await SubmitAsync(page, "Resize scratch", "1", "Enter more than");
+        await SubmitAsync(page, "Resize scratch", "50", "Resized");
+        await SubmitAsync(page, "Delete scratch@old", "", "Deleted snapshot");
+        await SubmitAsync(page, "Delete scratch", "db", "not the name");
+        await SubmitAsync(page, "Delete scratch", "scratch", "Deleted scratch");
+        await served.DisposeAsync();
+        var changes = pool.Node.Asked.ToArray().OfType<ITaskRequest>().ToList();
+        Assert.True(changes is
+        [
+            CreateVolumeRequest { Alias: "größer", VirtualSizeBytes: 20L << 30, Unique: true }, VolumeChange.Freeze { Snapshot: "new" },
+            VolumeChange.Resize { VirtualSizeBytes: 50L << 30 }, VolumeChange.Squash { Snapshot: "old" },
+            DeleteVolumeRequest { WithSnapshots: true },
+        ], string.Join('\n', changes));
+        Assert.All(changes.Skip(1), change => Assert.Equal(pool.Volumes[8].Volume, change.Volume));
+    }
+
+    [Fact]
+    public async Task The_disk_of_a_running_guest_is_changed_by_a_guest_task_whose_outcome_is_shown()
+    {
+        var tasks = (ScriptedGuestTasks)pool.Node.GuestTasks;
+        tasks.Error = "QEMU has exited.";
+        await using var served = await ServeAsync(Role.Operator);
+        await SubmitAsync(await chromium.OpenAsync(served.Url), "Snapshot db", "now", tasks.Error);
+        Assert.Equal([pool.Volumes[0].Volume], Assert.IsType<GuestWork.Snapshot>(Assert.Single(tasks.Begun)).Disks);
+    }
+
+    static async Task SubmitAsync(IPage page, string button, string typed, string outcome)
+    {
+        await page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
+        await page.Keyboard.TypeAsync(typed);
+        await page.Locator("#ask-yes").ClickAsync();
+        await Expect(page.GetByText(outcome)).ToBeVisibleAsync();
+        await page.Keyboard.PressAsync("Escape");
     }
 
     Task<ServedNode> ServeAsync(Role role = Role.Admin)

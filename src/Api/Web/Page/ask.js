@@ -1,6 +1,6 @@
 // Asks back before something is done, and shows the node's own words when it refuses.
 import { find, say } from './dom.js';
-import { ask, Refused } from './node.js';
+import { Refused } from './node.js';
 import { leader } from './pool.js';
 
 const box = find('ask');
@@ -9,43 +9,56 @@ let current;
 find('ask-no').addEventListener('click', () => box.close());
 box.querySelector('form').addEventListener('submit', (event) => { event.preventDefault(); run(current); });
 
-// what: title, text, yes (the button), field {label, unit, value} if a number is needed, call(number), done(reply) that gives the text for the end
+// The address of an API route. Every request of the page goes through here.
+export function urlOf(path) {
+  return `/v1${path}`;
+}
+
+// what: title, text, yes (the button), danger, name {label, value} if a text is needed, field {label, unit, value} if a number is,
+// call(number, text) that sends the requests, done(reply) that gives the text for the end
 export function confirm(what) {
   current = what;
   say(find('ask-title'), what.title);
   say(find('ask-text'), what.text);
-  say(find('ask-yes'), what.yes);
   say(find('ask-refused'), '');
-  find('ask-field').hidden = !what.field;
-  find('ask-value').required = !!what.field;
-  if (what.field) {
-    say(find('ask-label'), what.field.label);
-    say(find('ask-unit'), what.field.unit);
-    find('ask-value').value = what.field.value;
+  say(find('ask-unit'), what.field?.unit ?? '');
+  find('ask-yes').classList.toggle('danger', !!what.danger);
+  showBusy(what, false);
+  for (const [input, wanted] of [[find('ask-name'), what.name], [find('ask-value'), what.field]]) {
+    input.parentNode.hidden = input.disabled = !wanted;
+    input.value = wanted?.value ?? '';
+    say(input.labels[0], wanted?.label ?? '');
   }
   box.showModal();
-  (what.field ? find('ask-value') : find('ask-yes')).focus();
-  if (what.field) find('ask-value').select();
+  const first = box.querySelector('input:enabled') ?? find(what.danger ? 'ask-no' : 'ask-yes');
+  first.focus();
+  first.select?.();
+}
+
+// A merge can take hours: its dialog may be closed, and another one opened meanwhile.
+function showBusy(what, isBusy) {
+  if (current !== what) return;
+  find('ask-yes').disabled = isBusy;
+  say(find('ask-yes'), isBusy ? 'Working…' : what.yes);
+  say(find('ask-no'), isBusy ? 'Close' : 'Not now');
 }
 
 async function run(what) {
-  const yes = find('ask-yes');
-  if (yes.disabled) return;
-  yes.disabled = true;
+  if (find('ask-yes').disabled) return;
+  showBusy(what, true);
   say(find('ask-refused'), '');
   try {
-    const [method, path, body] = what.call(find('ask-value').valueAsNumber);
-    const reply = await ask(method, path, body);
+    const reply = await what.call(find('ask-value').valueAsNumber, find('ask-name').value.trim());
     if (current === what) box.close();
     tell(what.done(reply));
   } catch (refused) {
     if (!(refused instanceof Refused)) throw refused;
-    const spm = refused.status === 307 && leader();
-    const words = refused.message + (spm ? ` Open the web UI of ${spm.name}: ${spm.url}` : '');
+    const host = refused.status === 307 && (refused.host ?? leader());
+    const words = refused.message + (host ? ` Open the web UI of ${host.name}: ${host.url}` : '');
     if (current === what && box.open) say(find('ask-refused'), words);
     else tell(words);
   } finally {
-    yes.disabled = false;
+    showBusy(what, false);
   }
 }
 

@@ -1,6 +1,7 @@
 import { confirm } from './ask.js';
 import { find, list, make, say } from './dom.js';
 import { count, span } from './format.js';
+import { ask } from './node.js';
 import { isLost, leader, may, pool } from './pool.js';
 
 const usual = 5;
@@ -67,7 +68,7 @@ function askHandOver(to) {
     text: `${now} completes its pending requests, then ${to ? to.name : 'the first host that is ready'} takes over. `
       + 'Guests keep running, and no request is lost.',
     yes: 'Hand over',
-    call: () => ['POST', '/v1/handover', { to: to?.name, why: 'requested in the web UI' }],
+    call: () => ask('POST', '/handover', { to: to?.name, why: 'requested in the web UI' }),
     done: (reply) => `${reply.to} is the SPM now.`,
   });
 }
@@ -79,7 +80,7 @@ function askMaintenance(host) {
     text: on ? `${host.role === 'spm' ? 'It hands the SPM role over first. ' : ''}It will not become SPM during maintenance. `
       + 'Its guests and volumes stay where they are.' : 'It may become SPM again.',
     yes: on ? 'Begin maintenance' : 'End maintenance',
-    call: () => ['POST', `/v1/hosts/${encodeURIComponent(host.name)}/wishes`, { maintenance: on }],
+    call: () => ask('POST', `/hosts/${encodeURIComponent(host.name)}/wishes`, { maintenance: on }),
     done: (reply) => `${reply.name}: ${reply.note}.`,
   });
 }

@@ -1,28 +1,30 @@
 // Everything that this page asks of its node.
+import { urlOf } from './ask.js';
 
 export class Refused extends Error {
-  constructor(status, message) { super(message); this.status = status; }
+  constructor(status, message, reason) { super(message); this.status = status; this.reason = reason; }
 }
 
 export async function ask(method, path, body, headers = {}) {
   let response;
   try {
-    response = await fetch(path, {
+    response = await fetch(urlOf(path), {
       method, redirect: 'manual', headers: body === undefined ? headers : { ...headers, 'Content-Type': 'application/json' }, body: body === undefined ? undefined : JSON.stringify(body),
     });
   } catch {
     throw new Refused(0, 'This node does not answer. It may or may not have received the request.');
   }
   if (response.type === 'opaqueredirect') throw new Refused(307, 'Another host handles this request, and this node does not forward it.');
-  if (!response.ok) throw new Refused(response.status, await wordsOf(response));
+  if (!response.ok) throw await refusalOf(response);
   return response.status === 204 ? null : response.json();
 }
 
-async function wordsOf(response) {
+async function refusalOf(response) {
   try {
-    return (await response.json()).error;
+    const { error, reason } = await response.json();
+    return new Refused(response.status, error, reason);
   } catch {
-    return `The node returned ${response.status} without a reason.`;
+    return new Refused(response.status, `The node returned ${response.status} without a reason.`);
   }
 }
 
@@ -42,8 +44,8 @@ export async function follow({ rows, link, refused }) {
     const heard = () => { clearTimeout(watch); watch = setTimeout(() => stop.abort(), 25000); };
     try {
       heard();
-      const response = await fetch('/v1/live', { signal: stop.signal, redirect: 'manual', headers: { Accept: 'text/event-stream' } });
-      if (response.status >= 400 && response.status < 500) return refused(await wordsOf(response), response.status);
+      const response = await fetch(urlOf('/live'), { signal: stop.signal, redirect: 'manual', headers: { Accept: 'text/event-stream' } });
+      if (response.status >= 400 && response.status < 500) return refused((await refusalOf(response)).message, response.status);
       if (response.ok) {
         let fresh = true;
         for await (const message of messagesOf(response.body, heard)) {

@@ -1,4 +1,5 @@
 import { find, say } from './dom.js';
+import { drawFreeSpace, drawLatency } from './graphs.js';
 import { drawHosts } from './hosts.js';
 import { ask, follow, Refused } from './node.js';
 import { drawEvents, drawGuests, drawSpace, drawTasks, drawVerdict, showLost } from './parts.js';
@@ -10,9 +11,11 @@ const parts = [
   [drawVerdict, ['node', 'warnings', 'hosts', 'guests', 'disks', 'space', 'volumes']],
   [drawGuests, ['guests', 'disks', 'volumes']],
   [drawSpace, ['space']],
+  [drawFreeSpace, ['space', 'history']],
+  [drawLatency, ['latency']],
   [drawHosts, ['you', 'hosts']],
   [drawTasks, ['tasks', 'volumes', 'you']],
-  [takeVolumes, ['you', 'volumes']],
+  [takeVolumes, ['you', 'volumes', 'guests']],
   [show, ['disks']],
   [drawEvents, ['events']],
 ];
@@ -77,7 +80,7 @@ const start = () => follow({ rows, link, refused: login });
 find('token-form').addEventListener('submit', async (event) => {
   event.preventDefault();
   try {
-    await ask('POST', '/v1/session', undefined, { Authorization: `Bearer ${find('token').value.trim()}` });
+    await ask('POST', '/session', undefined, { Authorization: `Bearer ${find('token').value.trim()}` });
     find('token').value = '';
     start();
   } catch (refused) {
@@ -88,7 +91,7 @@ find('token-form').addEventListener('submit', async (event) => {
 });
 
 find('logout').addEventListener('click', async () => {
-  await ask('DELETE', '/v1/session');
+  await ask('DELETE', '/session');
   location.reload();
 });
 

@@ -2,6 +2,7 @@
 import { confirm } from './ask.js';
 import { bar, find, list, make, say } from './dom.js';
 import { many, size, span, time } from './format.js';
+import { ask } from './node.js';
 import { leader, may, pool, standing, verdict, volumeName } from './pool.js';
 
 const words = { bad: 'Urgent', care: 'Warning', note: 'Note' };
@@ -120,7 +121,7 @@ function askCancel(task) {
     title: `Cancel: ${task.kind} ${volumeName(task.volume)}?`,
     text: `${Math.floor(task.progress * 100)} % complete. Partial work is rolled back, and the task has to be started again.`,
     yes: 'Cancel the task',
-    call: () => ['DELETE', `/v1/tasks/${encodeURIComponent(task.id)}`],
+    call: () => ask('DELETE', `/tasks/${encodeURIComponent(task.id)}`),
     done: (reply) => `The task is ${reply.state}.`,
   });
 }

@@ -5,7 +5,10 @@ const roles = ['none', 'metrics', 'viewer', 'mover', 'operator', 'member', 'admi
 // These may come later than the rest, because reading them takes longer.
 const late = ['volumes', 'events'];
 
-export const pool = { you: {}, node: null, warnings: [], space: null, events: [], hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), tasks: new Map() };
+export const pool = {
+  you: {}, node: null, warnings: [], space: null, history: [], latency: null, events: [],
+  hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), tasks: new Map(),
+};
 
 export const may = (role) => roles.indexOf(pool.you.role) >= roles.indexOf(role);
 
@@ -47,7 +50,7 @@ const order = { bad: 0, care: 1, note: 2 };
 export const isLost = (host) => host.kind === 'node' && (host.state === 'fail' || host.state === 'dead');
 
 // Its guests may be down, and their disks cannot be used elsewhere.
-const hasVolumes = (host) => [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.startsWith(`${host.name} (`)));
+const hasVolumes = (host) => [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
 
 const sentence = (text) => text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
 

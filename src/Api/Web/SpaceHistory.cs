@@ -1,0 +1,40 @@
+namespace OvirtSpm.Api.Web;
+
+/// <summary>The pool's free space over the last day, in memory, for the graph in the web UI.</summary>
+sealed class SpaceHistory(IPoolSight pool, TimeProvider clock)
+{
+    const int MostSamples = 288;
+
+    static readonly TimeSpan Interval = TimeSpan.FromMinutes(5);
+
+    /// <summary>The oldest first. Replaced as a whole, so readers need no lock.</summary>
+    public IReadOnlyList<SpaceSample> Samples { get; private set; } = [];
+
+    public async Task RecordAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            await Task.Delay(Interval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!stop.IsCancellationRequested && await ReadAsync() is { } space)
+            {
+                Samples = [.. Samples.TakeLast(MostSamples - 1), new(clock.GetUtcNow().ToUnixTimeMilliseconds(), space.FreeBytes)];
+            }
+        }
+    }
+
+    async Task<SpaceReply?> ReadAsync()
+    {
+        try
+        {
+            return pool.Own().Status.Space ?? ((await pool.HostsAsync()).FirstOrDefault(host => host.Role == "spm") is { } spm
+                ? (await pool.AskAsync(spm))?.Status.Space : null);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or TimeoutException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <param name="Time">Milliseconds since 1970.</param>
+sealed record SpaceSample(long Time, long Free);
