@@ -31,7 +31,7 @@ sealed class LocalNode : INodeService
     readonly LocalHistory history;
     readonly (string Name, string Url) self;
     ImmutableArray<ActiveVolumeReply> active = [];
-    Look last = new(default, 0, []);
+    Look last = new(new PoolSpace(0, 0, 0, Formats.Domain.SpaceTags.Default, 1), 0, []);
 
     public LocalNode(
         ILocalStore store, LocalStoragePool pool, GuestService guests, GrowthRefusals refused, SpaceMonitor space, LocalHistory history, (string Name, string Url) self, Func<string> metrics,
