@@ -22,11 +22,12 @@ public sealed record CheckDomainRequest : IVolumeGroupRequest<CheckReport>
 /// <param name="Larger">Devices that have room for more extents than the domain uses.</param>
 /// <param name="DeposedHostId">Set while the SPM is interim: the former SPM, which may still write.</param>
 /// <param name="HasOpenTerm">The last full SPM has agreed to quick takeover.</param>
+/// <param name="FreeSlots">How many more volumes fit; null where there is no limit.</param>
 public sealed record DomainReply(
     string Domain, string Lun, string VolumeGroupUuid, long LunBytes, long TotalBytes, long FreeBytes, long ExtentSizeBytes, int SectorSize,
     int IoTimeoutSeconds, int WatchdogTimeoutSeconds, ulong Epoch, uint Seqno, bool UsableByOvirt, int Version, bool Adopted, SpaceReply Space,
     string? Description = null, double FailoverBoundSeconds = 0, IReadOnlyList<DomainDeviceReply>? Devices = null, IReadOnlyList<DomainDeviceReply>? Larger = null,
-    string Kind = "block", int? DeposedHostId = null, bool HasOpenTerm = false);
+    string Kind = "block", int? DeposedHostId = null, bool HasOpenTerm = false, int? FreeSlots = null);
 
 /// <param name="Bytes">What the domain uses of it; for a device that became larger, what it could use beside that.</param>
 /// <param name="Seen">By the host that answers.</param>
@@ -54,3 +55,7 @@ static class LocalDomain
 
     public static bool Is(string kind) => kind is Btrfs or Thin;
 }
+
+/// <summary>One of the domains of a host.</summary>
+/// <param name="Home">Its tokens are valid for all domains, and it serves the routes that name no domain.</param>
+public sealed record DomainEntry(string Name, bool Home);

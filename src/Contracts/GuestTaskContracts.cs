@@ -43,7 +43,8 @@ public abstract record GuestWork
     public sealed record Backup(string Checkpoint, string? Since = null, string Quiesce = "try", double IdleSeconds = 86_400, string? Socket = null) : GuestWork;
 
     /// <param name="To">The other pool's node on the same host.</param>
-    public sealed record Move(string To, long BytesPerSecond = 0) : GuestWork;
+    /// <param name="NeedsSnapshots">Refuse the move if the snapshots cannot move, too, instead of leaving them behind.</param>
+    public sealed record Move(string To, long BytesPerSecond = 0, bool NeedsSnapshots = false) : GuestWork;
 
     /// <summary>Asked at the host that the guest comes to.</summary>
     /// <param name="Via">Where its QEMU is to listen, e.g. <c>tcp:192.0.2.2:4444</c>; null when another program runs the migration.</param>
@@ -78,7 +79,8 @@ public sealed record BackupExport(string Volume, string Image, string? Alias, lo
 public abstract record PeerStep
 {
     /// <summary>Make the target of a move, and open it.</summary>
-    public sealed record Receive(string Task, LiveStep.Arrival Volume) : PeerStep;
+    /// <param name="IsManaged">Present it as for an attachment.</param>
+    public sealed record Receive(string Task, LiveStep.Arrival Volume, bool IsManaged = false) : PeerStep;
 
     /// <summary>The target is whole: write that verdict.</summary>
     public sealed record Keep(string Task) : PeerStep;
@@ -112,4 +114,9 @@ public abstract record PeerStep
 /// <param name="Path">Of a move's target.</param>
 /// <param name="State">Of a migration, in QEMU's words.</param>
 /// <param name="Runs">The guest is not paused.</param>
-public sealed record PeerReply(string? Path = null, bool IsDevice = false, bool IsFile = false, string? State = null, double Progress = 0, string? Error = null, bool Runs = false);
+/// <param name="Below">The volumes below a move's target, from the top down.</param>
+public sealed record PeerReply(
+    string? Path = null, bool IsDevice = false, bool IsFile = false, string? State = null, double Progress = 0, string? Error = null,
+    bool Runs = false, IReadOnlyList<PeerLayer>? Below = null);
+
+public sealed record PeerLayer(string Path, bool IsDevice, bool IsFile);

@@ -22,9 +22,12 @@ public abstract record LiveStep : IPoolRequest<LiveStepReply>
     /// <summary>For each disk of a backup, a volume that keeps what the guest overwrites meanwhile.</summary>
     public sealed record Scratch(IReadOnlyList<NewLayer> Layers) : LiveStep;
 
-    public sealed record Arrival(Guid Volume, Guid Image, long SizeBytes, string Format, string Description) : LiveStep;
+    /// <param name="Parent">The snapshot or template below it, which a <see cref="ReplicaRequest"/> has copied.</param>
+    public sealed record Arrival(Guid Volume, Guid Image, long SizeBytes, string Format, string Description, Guid? Parent = null)
+        : LiveStep;
 
-    public sealed record Departure(Guid Volume) : LiveStep;
+    /// <param name="WithSnapshots">The other domain has them, too, so they are deleted with the volume.</param>
+    public sealed record Departure(Guid Volume, bool WithSnapshots = false) : LiveStep;
 
     /// <summary>A volume and its parent become one.</summary>
     /// <param name="Pulls">The parent goes into the volume, not the volume into the parent.</param>

@@ -114,7 +114,8 @@ sealed class TestTerm
         Images = new ImageChanges(Work, imager, GrowthPolicy.Default);
         Recovery = new OperationRecovery(
             term.Journal, term.Fence, [new CreateRule(term, Removal, Images.TidyRolesAsync), new RemoveRule(term, Removal), new RemoveRule(term, Removal, OperationKind.RemoveWiped), new ExtendRawRule(term, maps, Extension), .. Images.Rules], TimeProvider.System, Notes);
-        Live = new LiveOperations(Work, (request, amend) => Creation.CreateAsync(request, amend: amend), imager, domain, new TestChoice(99 + term.Fence.Epoch), TimeProvider.System, Notes);
+        Live = new LiveOperations(Work, (request, amend) => Creation.CreateAsync(request, amend: amend), imager, domain,
+            new TestChoice(99 + term.Fence.Epoch), TimeProvider.System, Notes, Arriving);
         Desk = new RequestDeduplicator(term.Journal);
         Writing = term.Worker.RunAsync();
     }

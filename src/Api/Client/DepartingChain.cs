@@ -21,7 +21,7 @@ static class DepartingChain
         var volumes = reply.Volumes is { Count: > 0 and <= ImageChain.LongestChain } some ? some.Select(Read).ToList() : throw Wrong("it has no volumes, or too many");
         for (var index = 0; index < volumes.Count; index++)
         {
-            var (volume, below) = (volumes[index], index + 1 < volumes.Count ? volumes[index + 1].Uuid : Guid.Empty);
+            var (volume, below) = (volumes[index], index + 1 < volumes.Count ? volumes[index + 1].Uuid : reply.Template ?? Guid.Empty);
             if (volume.Uuid == Guid.Empty || volume.Slot.Parent != below)
             {
                 throw Wrong($"volume {volume.Name} is not based on {below}");

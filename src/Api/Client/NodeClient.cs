@@ -62,6 +62,9 @@ sealed class NodeClient : IStoragePool
         return request;
     }, async content => (await content.ReadFromJsonAsync<StatusReply>(WireJson.Options))?.Time);
 
+    /// <summary>Only a gateway has this route.</summary>
+    public Task<IReadOnlyList<DomainEntry>> DomainsAsync() => SendAsync<IReadOnlyList<DomainEntry>>(HttpMethod.Get, "v1/domains");
+
     public Task<IReadOnlyList<HostReply>> HostsAsync() => SendAsync<IReadOnlyList<HostReply>>(HttpMethod.Get, "v1/hosts");
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
@@ -177,6 +180,9 @@ sealed class NodeClient : IStoragePool
         SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/hook", request, once: true);
 
     public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => SendAsync<PlugDiskReply>(HttpMethod.Post, "v1/libvirt/disks", request);
+
+    public Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request) =>
+        SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/moves", request);
 
     public Task<LibvirtReply> PublishPathsAsync() => SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/paths");
 

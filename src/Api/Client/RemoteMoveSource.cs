@@ -53,13 +53,23 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         }
     }
 
-    public async Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy)
+    public Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy) => TransferAsync(reference, stays: false, copy);
+
+    public async Task LendAsync(string reference, Func<ILeavingChain, Task> copy)
+    {
+        if (!await TransferAsync(reference, stays: true, copy))
+        {
+            throw Refusal.NotFound($"domain {Domain} has no volume '{reference}'.");
+        }
+    }
+
+    async Task<bool> TransferAsync(string reference, bool stays, Func<ILeavingChain, Task> copy)
     {
         var spm = await LeaderAsync();
         var id = ids.Next();
         try
         {
-            var reply = await spm.BeginDepartureAsync(new DepartureRequest(reference, Domain, id));
+            var reply = await spm.BeginDepartureAsync(new DepartureRequest(reference, Domain, id, stays));
             if (reply.Domain != Domain)
             {
                 throw Refusal.Unavailable($"the expected SPM of domain {Domain} reported that it is not the SPM. Nothing was copied.");
@@ -67,6 +77,11 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             if (reply.Transfer is null)
             {
                 return false;
+            }
+            if (reply.Stays != stays)
+            {
+                throw Refusal.Unsupported(
+                    $"the SPM of the source domain, '{(await spm.StatusAsync()).Name}', runs an earlier release. Upgrade it.");
             }
             using var ended = new CancellationTokenSource();
             var keeping = KeepAsync(spm, id, ended.Token);
@@ -88,11 +103,11 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         }
         try
         {
-            await FinishAsync(spm, id);
+            await (stays ? spm.FinishTransferAsync(id) : FinishAsync(spm, id));
         }
         catch (Refusal)
         {
-            if (!await HasLeftAsync(id))
+            if (!stays && !await HasLeftAsync(id))
             {
                 throw;
             }

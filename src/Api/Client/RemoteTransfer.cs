@@ -25,7 +25,10 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             foreach (var run in runs)
             {
                 // QEMU counts whole sectors: what it adds behind the end is not part of the disk.
-                await SendAsync(spm, transfer.Transfer, disk, run with { Length = Math.Min(run.Length, file.VirtualSizeBytes - run.Start) }, at => progress.Report((double)at / file.VirtualSizeBytes), stop);
+                await SendAsync(
+                    spm, transfer.Transfer, async (at, into) => await disk.ReadAsync(at, into, CancellationToken.None),
+                    run with { Length = Math.Min(run.Length, file.VirtualSizeBytes - run.Start) },
+                    at => progress.Report((double)at / file.VirtualSizeBytes), stop);
             }
             file.RequireUnchanged();
             return await spm.FinishTransferAsync(transfer.Transfer);
@@ -81,9 +84,35 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         });
     }
 
+    /// <summary>Joins a download from this domain to an upload into another one.</summary>
+    public async Task<VolumeReply> CopyAsync(
+        CreateVolumeRequest request, RemoteTransfer target, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var here = await LeaderAsync();
+        await using var there = await target.LeaderAsync();
+        var download = await here.BeginDownloadAsync(request.Source!, ids.Next());
+        return await InAsync(here, download.Transfer, stop, async () =>
+        {
+            var upload = await there.BeginUploadAsync(new UploadRequest(download.SizeBytes, request with { Source = null }));
+            return await InAsync(there, upload.Transfer, stop, async () =>
+            {
+                // R24: a repeated request finds its upload complete.
+                foreach (var extent in upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer))
+                {
+                    await SendAsync(
+                        there, upload.Transfer, async (at, into) => (await here.GetAsync(download.Transfer, at, into.Length)).CopyTo(into),
+                        new DiskRun(extent.Start, extent.Length, extent.Zero), at => progress.Report(1.0 * at / download.SizeBytes), stop);
+                }
+                await here.FinishTransferAsync(download.Transfer);
+                return await there.FinishTransferAsync(upload.Transfer);
+            });
+        });
+    }
+
     public ValueTask DisposeAsync() => asked.DisposeAsync();
 
-    static async Task SendAsync(NodeClient spm, string transfer, IRawDisk disk, DiskRun run, Action<long> sent, CancellationToken stop)
+    static async Task SendAsync(
+        NodeClient spm, string transfer, Func<long, Memory<byte>, Task> read, DiskRun run, Action<long> sent, CancellationToken stop)
     {
         var buffer = run.Zero ? [] : new byte[PieceBytes];
         for (var at = run.Start; at < run.Start + run.Length;)
@@ -93,7 +122,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, left));
             if (!run.Zero)
             {
-                await disk.ReadAsync(at, piece, CancellationToken.None);
+                await read(at, piece);
             }
             var zero = piece.Span.IndexOfAnyExcept((byte)0) < 0;
             var length = run.Zero ? left : piece.Length;

@@ -20,6 +20,8 @@ interface ILibvirtGuests
 
     Task<PlugDiskReply> PlugAsync(PlugDiskRequest request);
 
+    Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request);
+
     /// <summary>Creates a path for every disk of the pool.</summary>
     Task<LibvirtReply> PublishAsync();
 }

@@ -13,7 +13,9 @@ static class MoveRoutes
     public static void Map(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/departures", Role.Mover, (DepartureRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
-            node, http, () => ApiServer.Noted(node, http, $"volume move '{request.Volume}' to another pool", node.Transfers.BeginDepartureAsync(request)),
+            node, http, () => ApiServer.Noted(
+                node, http, $"volume {(request.Stays ? "copy" : "move")} '{request.Volume}' to another pool",
+                node.Transfers.BeginDepartureAsync(request)),
             reply => reply.Transfer is null ? Results.Ok(reply) : Results.Created($"/v1/transfers/{reply.Transfer}", reply)));
         app.MapGet("/v1/transfers/{transfer}/volumes/{volume}/content", Role.Mover, (string transfer, Guid volume, HttpContext http) =>
             ApiServer.AtLeaderAsync(

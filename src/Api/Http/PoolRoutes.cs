@@ -42,9 +42,9 @@ static class PoolRoutes
             new FetchTemplateRequest(template, request))
             .Sending<FetchTemplateRequest>(it => new { Template = it.Volume, it.Request }),
         new(Delete, "/templates/{template}", Role.Operator, (string template) => new ForgetTemplateRequest(template)),
-        // The SPM contacts the named pool with the given token; without one it uses its own identity, which requires an admin.
-        new(Post, "/arrivals", Role.Operator, (ArrivalRequest request, HttpContext http) =>
-            Access.Require(http, request.Token is null ? Role.Admin : Role.Operator, Checked(request))),
+        // The derived request comes first, because a client takes the first route that fits.
+        new(Post, "/replicas", Role.Operator, (ReplicaRequest request, HttpContext http) => Checked(request, http)),
+        new(Post, "/arrivals", Role.Operator, (ArrivalRequest request, HttpContext http) => Checked(request, http)),
         new(Get, "/access", Role.Admin, () => new ListGrantsRequest()),
         // Operators may let other pools fetch volumes, and revoke that; any other grant requires an admin.
         new(Post, "/access", Role.Operator, (AddGrantRequest request, HttpContext http) => Access.Require(
@@ -95,8 +95,9 @@ static class PoolRoutes
     public static string Volume(string reference) => "v1/volumes/" + Uri.EscapeDataString(reference);
 
     /// <summary>Without a token the SPM would ask as itself, and may be root there.</summary>
-    static ArrivalRequest Checked(ArrivalRequest request) => request.Token is null || AccessToken.Parse(request.Token) is not null
-        ? request : throw Refusal.Invalid(
+    static T Checked<T>(T request, HttpContext http) where T : ArrivalRequest =>
+        request.Token is null ? Access.Require(http, Role.Admin, request)
+        : AccessToken.Parse(request.Token) is not null ? request : throw Refusal.Invalid(
             "'token' is not a token of the source pool. Omit it, or pass one as printed by 'spm access add'.");
 
     /// <summary>What somebody has to be who gives a role or takes it back.</summary>

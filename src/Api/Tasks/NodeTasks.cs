@@ -29,7 +29,9 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
     async Task<object> ReceiveAsync(IWorkingPool pool, ArrivalRequest asked, string id, IProgress<double> progress, CancellationToken stop)
     {
         await using var source = await RemoteMoveSource.OpenAsync(asked.From, ids, clock, token: asked.Token);
-        return await pool.ReceiveVolumeAsync(source, asked.Volume, id, progress, stop);
+        return await (asked is ReplicaRequest
+            ? pool.ReplicateVolumeAsync(source, asked.Volume, progress, stop)
+            : pool.ReceiveVolumeAsync(source, asked.Volume, id, progress, stop));
     }
 
     public TaskReply Begin(string id, string kind, string volume, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act) =>

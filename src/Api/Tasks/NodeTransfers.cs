@@ -59,12 +59,14 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         {
             return new DepartureReply(request.From, null, 0, []);
         }
-        var mine = new Departure(SilenceLimit, clock);
+        var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
         await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => verbs.LeaveVolumeAsync(request, id, mine, stop));
         // One of the same id that was joined may be at its beginning.
         var open = Departure(id);
         await Task.WhenAny(open.Opened, tasks.EndOf(id));
-        return open.Chain is { } chain ? new DepartureReply(request.From, id, chain.ExtentBytes, [.. chain.Volumes.Select(DepartingChain.Describe)]) : throw Gone(id);
+        var chain = open.Chain ?? throw Gone(id);
+        return new DepartureReply(
+            request.From, id, chain.ExtentBytes, [.. chain.Volumes.Select(DepartingChain.Describe)], open.Stays, chain.Template);
     }
 
     public TransferReply Get(string transfer)

@@ -21,7 +21,7 @@ public enum LiveKind
     /// <summary>Its slot has the new size, its image perhaps not. The text is the former capacity.</summary>
     Resize,
 
-    /// <summary>It is copied to another pool.</summary>
+    /// <summary>It is copied to another pool. See <see cref="LiveMark.WithSnapshots"/>.</summary>
     Departure,
 
     /// <summary>It is the copy of another pool's disk.</summary>
@@ -39,6 +39,9 @@ public enum LiveKind
 /// <param name="Operation">Random; 16 hexadecimal digits.</param>
 public sealed record LiveMark(LiveKind Kind, int Host, ulong Operation, string Text = "")
 {
+    /// <summary>The text of a departure or an arrival whose snapshots are deleted if the volume is.</summary>
+    public const string WithSnapshots = "chain";
+
     private const string Key = "SPM_LIVE";
 
     /// <summary>As 'spm task' knows the operation.</summary>

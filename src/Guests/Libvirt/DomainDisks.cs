@@ -95,6 +95,10 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {QemuDisk.Word(domain.Name)} "
         + $"{QemuDisk.Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
 
+    /// <summary>Whether a path has the form of a disk's or a volume's, in any storage domain.</summary>
+    public static bool EndsWithUuid(string path) =>
+        DiskLinks.Parse(Path.GetFileName(path)) is not null || VolumeAtEnd().IsMatch(path.Replace("--", "-", StringComparison.Ordinal));
+
     (Guid Id, bool IsDisk)? NameOf(DomainLayer layer)
     {
         var (path, file) = (layer.Path, Path.GetFileName(layer.Path));

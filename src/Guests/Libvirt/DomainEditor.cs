@@ -66,6 +66,29 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
     }
 
+    /// <summary>Replaces the elements that name a disk by its path in another storage domain.</summary>
+    public async Task RelinkAsync(VolumeInfo top, IReadOnlyList<VolumeInfo> all)
+    {
+        const string Definitions = "/etc/libvirt/qemu";
+        bool NamesDisk(string text) => text.Replace("--", "-", StringComparison.Ordinal) is var plain
+            && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{top.Slot!.Image}", StringComparison.Ordinal));
+
+        // The files only select the candidates: a virsh call for each of hundreds of domains would take too long.
+        foreach (var xml in (Directory.Exists(Definitions) ? Directory.GetFiles(Definitions, "*.xml") : []).Select(File.ReadAllText))
+        {
+            if (!NamesDisk(xml) || await StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)
+            {
+                continue;
+            }
+            // The name of an external snapshot starts like its disk's, but does not end with the UUID.
+            foreach (var disk in stored.Disks.Where(disk =>
+                disk.Layers is [{ Path: var path }, ..] && NamesDisk(Path.GetFileName(path)) && DomainDisks.EndsWithUuid(path)))
+            {
+                await StoreAsync(stored, Renewed(disk, Element(top, all, disk.ReadOnly, null)));
+            }
+        }
+    }
+
     static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
         Virsh.RunAsync("update-device", $"{stored.Uuid}", disk, "--config", "--file");
 

@@ -71,6 +71,34 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
         }
     }
 
+    public async Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request)
+    {
+        disks.RefuseUnready(needsHostId: false);
+        var all = await host.Volumes.ReadAsync();
+        var top = DiskLookup.Find(request.Disk ?? "", all);
+        // The move has activated the disk. If the guest has stopped since, the loop ends this attachment.
+        if (request.Guest is { } domain && host.Find(top.Uuid) is { ReadOnly: false })
+        {
+            var (id, guest) = (DiskLookup.IdOf(top, all), LibvirtAddress.Of(domain));
+            using var held = await disks.List.LockAsync(id);
+            if (!disks.List.All.Exists(one => one.Disk == id))
+            {
+                disks.List.Put(new Attachment(id, top.Uuid, guest, AttachmentState.Writer) { GuestName = request.GuestName });
+            }
+            Watch(guest, request.GuestName ?? $"{domain}").LookAnew();
+        }
+        try
+        {
+            await editor.RelinkAsync(top, all).WaitAsync(EditPatience, host.Clock);
+        }
+        catch (Exception failed) when (failed is Refusal or TimeoutException or UnauthorizedAccessException)
+        {
+            var problem = $"libvirt may still use the former path of {top.Alias ?? top.Name}; run 'spm guest attach': {failed.Message}";
+            host.Log.Warn(request.Guest is null ? throw Refusal.Unavailable(problem) : problem);
+        }
+        return new LibvirtReply(host.Links.Folder);
+    }
+
     public async Task<LibvirtReply> PublishAsync()
     {
         var all = await host.Volumes.ReadAsync();

@@ -21,7 +21,8 @@ interface IGuestControl
     /// <summary>Begins to write into the image at <paramref name="depth"/> the one below it.</summary>
     Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond);
 
-    Task MirrorAsync(GuestTask task, LiveDisk disk, DiskLayer target, long bytesPerSecond);
+    /// <param name="target">The top first. With volumes below it, only the top of the disk is copied.</param>
+    Task MirrorAsync(GuestTask task, LiveDisk disk, IReadOnlyList<DiskLayer> target, long bytesPerSecond);
 
     /// <summary>Of a job that is ready.</summary>
     Task CompleteAsync(BlockJob job);

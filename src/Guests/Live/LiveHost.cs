@@ -38,6 +38,14 @@ sealed record LiveHost(
 
     public Task PauseAsync(TimeSpan time) => Task.Delay(time, Clock, Ending);
 
+    /// <summary>The caller does not dispose of it.</summary>
+    public IStoragePool Spm() => Leader() switch
+    {
+        LeaderRoute.Here here => here.Pool,
+        LeaderRoute.There there => Members.At(there.Url),
+        var nobody => throw Refusal.NotLeader(((LeaderRoute.Nobody)nobody).Why),
+    };
+
     /// <summary>Until an SPM has answered.</summary>
     public async Task AskSpmAsync(GuestTask task, LiveStep step)
     {
@@ -45,12 +53,7 @@ sealed record LiveHost(
         {
             try
             {
-                await (Leader() switch
-                {
-                    LeaderRoute.Here here => here.Pool.AskAsync(step),
-                    LeaderRoute.There there => Members.At(there.Url).AskAsync(step),
-                    var nobody => throw Refusal.NotLeader(((LeaderRoute.Nobody)nobody).Why),
-                });
+                await Spm().AskAsync(step);
                 task.Waits(null);
                 return;
             }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 
@@ -27,8 +28,16 @@ sealed class MoveArrivals(LiveHost host)
         await host.RefuseOlderHostsAsync();
         await host.AskSpmAsync(Adopt(asked.Task, asked.Volume.Volume), asked.Volume);
         Adopt(asked.Task, asked.Volume.Volume).AskedAt = host.Clock.GetTimestamp();
-        var layer = await host.Volumes.OpenAsync(asked.Volume.Volume);
-        return new PeerReply(layer.Path, layer.IsDevice, layer.IsFile);
+        var all = await host.Volumes.ReadAsync();
+        var chain = SnapshotList.ChainOf(VolumeLookup.Find($"{asked.Volume.Volume}", all), all);
+        if (chain[0].Parent != asked.Volume.Parent.GetValueOrDefault())
+        {
+            throw Refusal.Conflict("the SPM of the target domain runs an earlier release, which cannot receive snapshots. Upgrade it.");
+        }
+        await AloneAsync(() => OpenAsync(chain, asked.IsManaged ? DataRoute.Managed : DataRoute.Default));
+        var layers = chain.Select(host.Volumes.Present).Select(layer => asked.IsManaged ? host.Links.Expose(layer) : layer)
+            .Select(layer => new PeerLayer(layer.Path, layer.IsDevice, layer.IsFile)).ToList();
+        return new PeerReply(layers[0].Path, layers[0].IsDevice, layers[0].IsFile, Below: layers[1..]);
     }
 
     public Task KeepAsync(string id) => AloneAsync(() => open.TryGetValue(id, out var task) && !task.IsCancelled && host.Find(task.Note.Disks[0]) is not null
@@ -55,16 +64,39 @@ sealed class MoveArrivals(LiveHost host)
         }
     }
 
+    /// <summary>The top is opened first and closed last: while it is active, the SPM leaves the move to this host.</summary>
+    async Task OpenAsync(IReadOnlyList<VolumeInfo> chain, DataRoute route)
+    {
+        await host.Volumes.OpenAsync(chain[0].Uuid, route);
+        if (chain is [_, var parent, ..] && !(await host.Volumes.DisksAsync()).Contains(parent.Uuid))
+        {
+            await host.Volumes.AttachAsync(parent.Uuid, readOnly: true, incoming: false, route);
+            await host.Volumes.TurnAsync(parent.Uuid, LayerUse.Below);
+        }
+    }
+
+    async Task CloseAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        foreach (var (upper, lower) in chain.Zip(chain.Skip(1)))
+        {
+            // Other disks may need a template.
+            await host.Volumes.CloseAsync(lower.Uuid, lower.Slot?.Role == VolumeRole.Shared ? upper.Uuid : null);
+        }
+        await host.Volumes.CloseAsync(chain[0].Uuid);
+    }
+
     async Task EndAsync(GuestTask task, bool mayStay)
     {
         await AloneAsync(async () =>
         {
+            var all = await host.Volumes.ReadAsync();
             // Without the mark it is somebody's disk.
-            if ((await host.Volumes.ReadAsync()).Any(volume => volume.Mark?.Task == task.Id) && !(mayStay && await host.IsDecidedAsync(task)))
+            if (all.FirstOrDefault(volume => volume.Mark is { Kind: LiveKind.Arrival } mark && mark.Task == task.Id) is { } top
+                && !(mayStay && await host.IsDecidedAsync(task)))
             {
                 task.Cancel();
                 await host.DecideAsync(task, false);
-                await host.Volumes.CloseAsync(task.Note.Disks[0]);
+                await CloseAsync(SnapshotList.ChainOf(top, all));
             }
             task.Finish();
         });

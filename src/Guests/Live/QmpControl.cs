@@ -59,13 +59,20 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
         BackingFile = disk.Volumes.ElementAtOrDefault(depth + 2)?.Name, Speed = bytesPerSecond, OnError = "stop",
     });
 
-    public async Task MirrorAsync(GuestTask task, LiveDisk disk, DiskLayer target, long bytesPerSecond)
+    public async Task MirrorAsync(GuestTask task, LiveDisk disk, IReadOnlyList<DiskLayer> target, long bytesPerSecond)
     {
-        var node = $"{task.Name}-0";
-        await orders.RunAsync("blockdev-add", QemuDisk.Node(target, node, backing: null));
+        string? node = null;
+        foreach (var (depth, layer) in target.Index().Reverse())
+        {
+            var options = QemuDisk.Node(layer, $"{task.Name}-{depth}", backing: node);
+            options["read-only"] = layer.ReadOnly;
+            await orders.RunAsync("blockdev-add", options);
+            node = $"{task.Name}-{depth}";
+        }
         await orders.RunAsync("blockdev-mirror", new
         {
-            JobId = task.Name, Device = disk.Chain.Root, Target = node, Sync = "full", Replaces = disk.Chain.Root == disk.Image.Node ? null : disk.Image.Node,
+            JobId = task.Name, Device = disk.Chain.Root, Target = node, Sync = target.Count > 1 ? "top" : "full",
+            Replaces = disk.Chain.Root == disk.Image.Node ? null : disk.Image.Node,
             Speed = bytesPerSecond, OnSourceError = "stop", OnTargetError = "stop", AutoFinalize = false, AutoDismiss = false,
         });
     }

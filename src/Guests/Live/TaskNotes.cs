@@ -34,7 +34,9 @@ sealed record TaskNote(string Task, string Kind, string Guest, string Qmp, IRead
 
 /// <param name="Task">There.</param>
 /// <param name="Path">Of the target.</param>
-sealed record MovePeer(string Url, string Task, string? Path = null);
+/// <param name="Copy">The task that copies the snapshots there.</param>
+/// <param name="Snapshots">Their UUIDs, from the top down.</param>
+sealed record MovePeer(string Url, string Task, string? Path = null, string? Copy = null, IReadOnlyList<Guid>? Snapshots = null);
 
 /// <summary>One file for each task, beside the list of watched guests. They need to last only as long as the guests do.</summary>
 sealed class TaskNotes(string directory, ILogger log)

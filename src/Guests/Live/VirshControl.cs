@@ -71,11 +71,12 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
         await RunAsync("blockpull", [target, .. disk.Volumes.Count > 2 ? ["--base", Layer(target, disk, 2)] : Array.Empty<string>(), .. Speed(bytesPerSecond)]);
     }
 
-    public async Task MirrorAsync(GuestTask task, LiveDisk disk, DiskLayer target, long bytesPerSecond)
+    public async Task MirrorAsync(GuestTask task, LiveDisk disk, IReadOnlyList<DiskLayer> target, long bytesPerSecond)
     {
-        var copy = LibvirtDisk.Target(target);
-        copy.Add(new XElement("backingStore"));
-        await RunAsync("blockcopy", copy, [await NoteJobAsync(task, "copy", disk), "--reuse-external", "--transient-job", .. Speed(bytesPerSecond), "--xml"]);
+        var copy = LibvirtDisk.Target(target[0]);
+        copy.Add(LibvirtDisk.Element(target).Element("backingStore"));
+        string[] options = ["--reuse-external", "--transient-job", .. target.Count > 1 ? ["--shallow"] : Array.Empty<string>()];
+        await RunAsync("blockcopy", copy, [await NoteJobAsync(task, "copy", disk), .. options, .. Speed(bytesPerSecond), "--xml"]);
     }
 
     public Task CompleteAsync(BlockJob job) => RunAsync("blockjob", job.Id.Split('-')[1], "--pivot");

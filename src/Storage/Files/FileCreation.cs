@@ -150,7 +150,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             // Before the child is one: whoever reads texts only, as oVirt does, never sees a leaf that has children.
             await work.WriteSlotAsync(parent, below => below with { Role = VolumeRole.Internal });
         }
-        var template = parent is { Slot.Role: VolumeRole.Shared } ? term.Volumes.File(parent.Uuid) : null;
+        var template = term.Volumes.Find(wanted.Parent) is { Slot.Role: VolumeRole.Shared } ? term.Volumes.File(wanted.Parent) : null;
         if (template is not null)
         {
             // QEMU, and oVirt, look for the volume below in the folder of the one above.

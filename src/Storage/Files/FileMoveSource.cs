@@ -33,6 +33,8 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
         }
     }
 
+    protected override IDisposable Open(VolumeInfo volume) => work.Space.Open(volume.Name);
+
     protected override SegmentTable Table(VolumeInfo volume)
     {
         var layer = work.Layer(volume);

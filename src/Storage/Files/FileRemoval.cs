@@ -111,7 +111,9 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
         }
         var (folder, what) = (files[0].Folders[0], $"volume {chain[0].Name} was not moved");
         using var alone = await term.AloneInFoldersAsync();
-        var known = files.SelectMany(file => suffixes.Select(suffix => file.Info.Name + suffix)).ToHashSet();
+        // The links to a template go with the folder, unless they are its only files.
+        var linked = term.Volumes.In(folder).Where(other => other.Uuid == chain[^1].Parent && other.Folders[0] != folder);
+        var known = files.Concat(linked).SelectMany(file => suffixes.Select(suffix => file.Info.Name + suffix)).ToHashSet();
         var others = (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}") ?? []).Where(entry => !known.Contains(entry.Name)).ToList();
         if (others.Count > 0 || files.Exists(file => file.Folders is not [var own] || own != folder))
         {

@@ -25,7 +25,7 @@ sealed class FileStoragePool : LeadingPool
         creation = new FileCreation(term, work, imager, choice, clock);
         var images = new ImageChanges(work, imager, GrowthPolicy.Default);
         var live = new LiveOperations(
-            work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
+            work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log, Arriving());
         IRecoveryRule[] rules =
         [
             new CreatedRule(term, removal, images.TidyRolesAsync),

@@ -5,6 +5,9 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
 {
     readonly DiskSession<ILeavingChain> session = new("a move to another domain", idleLimit, clock);
 
+    /// <inheritdoc cref="DepartureRequest.Stays"/>
+    public bool Stays { get; init; }
+
     /// <summary>Completes when it is held, and can be read.</summary>
     public Task Opened => session.Opened;
 

@@ -10,6 +10,9 @@ interface IMoveSource
     /// <returns>True: the removal is committed. False: its SPM, under its fence, has no such volume, and nothing was copied.</returns>
     /// <exception cref="Refusal">It is not let go; thrown after <paramref name="copy"/> returned: whether it is gone is not known.</exception>
     Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy);
+
+    /// <summary>Keeps a volume and its snapshots unchanged while they are copied. Guests may go on reading them.</summary>
+    Task LendAsync(string reference, Func<ILeavingChain, Task> copy);
 }
 
 /// <summary>What leaves.</summary>
@@ -20,6 +23,9 @@ interface ILeavingChain
 
     /// <summary>Leaf first.</summary>
     IReadOnlyList<MovedVolume> Volumes { get; }
+
+    /// <summary>The template below the volumes, which stays in its domain.</summary>
+    Guid? Template => Volumes[^1].Slot is { HasParent: true } slot ? slot.Parent : null;
 
     /// <param name="offsetBytes">From the start of the volume; whole sectors.</param>
     Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into);

@@ -35,7 +35,7 @@ abstract record ImageOrigin
         }
         if (request.Parent is { } below)
         {
-            var chain = Readable(work.Find(below), "cannot be a parent", work);
+            var chain = Readable(work.Find(below), "cannot be a parent", work, isKept);
             var parent = chain[0];
             ImageWork.RefuseLongest(chain, "cannot be a parent");
             if (request.Format != "cow")
@@ -62,15 +62,19 @@ abstract record ImageOrigin
     /// <summary>What a volume and its chain read as.</summary>
     public static CopyOf Copy(string reference, ImageWork work) => new(Readable(work.Find(reference), "cannot be copied", work));
 
-    static IReadOnlyList<VolumeInfo> Readable(VolumeInfo volume, string otherwise, ImageWork work)
+    static IReadOnlyList<VolumeInfo> Readable(VolumeInfo volume, string otherwise, ImageWork work, bool isKept = false)
     {
-        var chain = work.Chain(ImageWork.Alone(ImageWork.Usable(volume, otherwise), otherwise));
+        var chain = work.Chain(ImageWork.Alone(Usable(volume, otherwise, isKept), otherwise));
         foreach (var layer in chain)
         {
-            ImageWork.Usable(layer, $"is a backing volume of {volume.Name} and cannot be read");
+            Usable(layer, $"is a backing volume of {volume.Name} and cannot be read", isKept);
         }
         return chain;
     }
+
+    /// <summary>The snapshots of a live move are marked as spare until their top exists.</summary>
+    static VolumeInfo Usable(VolumeInfo volume, string otherwise, bool isKept) =>
+        isKept && volume is { IsUsable: true, Mark.Kind: LiveKind.Spare } ? volume : ImageWork.Usable(volume, otherwise);
 
     /// <summary>A request for a volume that is filled from outside, with its size given.</summary>
     public static CreateVolumeRequest Filled(CreateVolumeRequest request, ImageOrigin outside) => request is not { Parent: null, Source: null }
@@ -127,7 +131,7 @@ abstract record ImageOrigin
         };
         foreach (var (layer, below) in chain.Zip(chain.Skip(1).Select(lower => (Guid?)lower.Uuid).Append(null)))
         {
-            var now = ImageWork.Usable(work.Find(layer.Name), "cannot be used as a parent or copied");
+            var now = Usable(work.Find(layer.Name), "cannot be used as a parent or copied", this is On { IsKept: true });
             if (layer == chain[0])
             {
                 // G1: a parent below a running operation is not at rest.

@@ -34,6 +34,11 @@ abstract class MoveSource(ImageWork work) : IMoveSource
     /// <returns>As it was.</returns>
     public async Task<VolumeReply> LeaveAsync(string reference, Departure departure, Func<VolumeInfo, VolumeReply> describe, CancellationToken stop)
     {
+        if (departure.Stays)
+        {
+            await LendAsync(reference, lent => departure.RunAsync(lent, work.MayWrite, stop));
+            return describe(work.Find(reference));
+        }
         VolumeReply? left = null;
         var had = await DepartAsync(reference, async leaving =>
         {
@@ -54,6 +59,25 @@ abstract class MoveSource(ImageWork work) : IMoveSource
         }
         await DepartAsync(Movable(leaf), copy);
         return true;
+    }
+
+    public async Task LendAsync(string reference, Func<ILeavingChain, Task> copy)
+    {
+        var origin = ImageOrigin.Copy(reference, work);
+        await using var kept = await origin.KeepAsync(work);
+        origin.Recheck(work);
+        var chain = SnapshotList.WithoutTemplate(work.Chain(work.Find(origin.Chain[0].Name)));
+        chain.ForEach(layer => ImageWork.Alone(layer, "cannot be copied"));
+        List<IDisposable?> open = [];
+        try
+        {
+            chain.ForEach(layer => open.Add(Open(layer)));
+            await copy(new Leaving(this, await DescribeAsync(chain), chain));
+        }
+        finally
+        {
+            open.ForEach(layer => layer?.Dispose());
+        }
     }
 
     /// <summary>R10, R13: nobody activates any of it from before the copy until the mark is there, which nobody activates either.</summary>
@@ -84,10 +108,10 @@ abstract class MoveSource(ImageWork work) : IMoveSource
         work.Fenced(chain[0].Name);
     }
 
-    /// <summary>The volume and all below it, if nobody else is read through any of them.</summary>
+    /// <summary>The volume and its snapshots, if nobody else is read through any of them.</summary>
     IReadOnlyList<VolumeInfo> Movable(VolumeInfo leaf)
     {
-        var chain = work.Chain(ImageWork.Usable(leaf, "cannot be moved"));
+        var chain = SnapshotList.WithoutTemplate(work.Chain(ImageWork.Usable(leaf, "cannot be moved")));
         foreach (var (layer, above) in chain.Zip(chain.Prepend(null)))
         {
             // Its tags stay here.
@@ -99,12 +123,6 @@ abstract class MoveSource(ImageWork work) : IMoveSource
                       "all volumes below it move with it."
                     : $"volume {leaf.Name} cannot be moved: {other.Name} also depends on {layer.Name}. " +
                       "Use 'spm volume export' and 'spm volume import', which flatten the chain into one disk.");
-            }
-            if (layer.Slot!.Role == VolumeRole.Shared && above is not null)
-            {
-                throw Refusal.Conflict(
-                    $"volume {leaf.Name} cannot be moved: it depends on the template {layer.Name}, which stays in this domain. " +
-                    "Use 'spm volume export' and 'spm volume import', which create an independent disk.");
             }
         }
         return chain;
@@ -123,7 +141,10 @@ abstract class MoveSource(ImageWork work) : IMoveSource
 
     protected virtual Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => Task.FromResult<IReadOnlyList<MovedVolume>>([.. chain.Select(MovedVolume.Of)]);
 
-    /// <summary>Where it is; while it is held.</summary>
+    /// <summary>Makes a volume readable without holding it; null if the storage needs nothing for that.</summary>
+    protected virtual IDisposable? Open(VolumeInfo volume) => null;
+
+    /// <summary>Where it is; while it is held or open.</summary>
     protected abstract SegmentTable Table(VolumeInfo volume);
 
     /// <param name="RemoveAsync">What is left to do without the hold.</param>
@@ -142,6 +163,12 @@ abstract class MoveSource(ImageWork work) : IMoveSource
         public async Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into)
         {
             source.Fenced();
+            // A file may end within its last unit.
+            if (offsetBytes + into.Length - places[volume].AllocatedBytes is > 0 and < MovedVolume.FileUnitBytes and var beyond)
+            {
+                into[^(int)beyond..].Span.Clear();
+                into = into[..^(int)beyond];
+            }
             foreach (var piece in places[volume].Locate(offsetBytes, into.Length))
             {
                 await piece.Device.ReadAsync(piece.DeviceOffsetBytes, into[..(int)piece.LengthBytes]);

@@ -23,6 +23,18 @@ abstract class MoveTarget(ImageWork work)
     /// <summary>From here on nobody else deletes them, and no second move of the same volumes takes one's copy for what a crash left.</summary>
     public IDisposable Lock(IEnumerable<Guid> volumes) => work.Locks.Take(volumes);
 
+    /// <summary>Prevents the deletion of a template until the volumes above it have arrived.</summary>
+    public IDisposable KeepTemplate(Guid template)
+    {
+        var locked = work.Locks.Share([template]);
+        if (work.Find(template) is { IsUsable: true, Slot.Role: VolumeRole.Shared })
+        {
+            return locked;
+        }
+        locked.Dispose();
+        throw Refusal.Conflict($"the target domain does not have the template {template}. Try again.");
+    }
+
     public abstract IReadOnlyList<VolumeSegment> Segments(string volume, IReadOnlyList<SegmentReply> segments);
 
     /// <summary>Makes it, marked as being moved from there, ILLEGAL, and filled.</summary>
@@ -56,7 +68,8 @@ abstract class MoveTarget(ImageWork work)
     public IReadOnlyList<VolumeInfo>? Arrived(Guid from, string reference) =>
         VolumeReference.Resolve(reference, work.Volumes.Where(volume => volume.Tags.MovedFrom == from)) switch
         {
-            VolumeResolution.Found found when work.ChildrenOf(found.Volume).Count == 0 => work.Chain(found.Volume),
+            VolumeResolution.Found found when work.ChildrenOf(found.Volume).Count == 0 =>
+                SnapshotList.WithoutTemplate(work.Chain(found.Volume)),
             VolumeResolution.Found found => throw Refusal.Conflict(
                 $"volume {found.Volume.Name} was moved as part of a chain; specify the volume at the top of the chain."),
             VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),

@@ -16,7 +16,8 @@ namespace OvirtSpm.VolumeOps.Images;
 /// </code>One of the two is whole at every moment, and never are both usable: the target becomes so only when the source's removal was
 /// acknowledged, or the source's metadata, read as its SPM, do not have it. What arrived is taken back only while the source holds the
 /// chain for us, or before it was asked to let it go: whatever was asked earlier can then not take effect any more.</remarks>
-sealed class VolumeMove(IMoveSource source, MoveTarget target)
+/// <param name="forTemplates">The target without the move's request id: the arrival of a template does not complete the move.</param>
+sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTemplates = null)
 {
     public async Task<VolumeInfo> RunAsync(string reference, IProgress<double> progress, CancellationToken stop)
     {
@@ -68,6 +69,37 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target)
         }
     }
 
+    /// <summary>A template is usable afterwards. Snapshots stay as after step 2, until a live move puts their disk on them.</summary>
+    public async Task<VolumeInfo> ReplicateAsync(string reference, IProgress<double> progress, CancellationToken stop)
+    {
+        VolumeInfo? replica = null;
+        await source.LendAsync(reference, async lent =>
+        {
+            var top = lent.Volumes[0];
+            var isTemplate = top.Slot.Role == VolumeRole.Shared;
+            if (isTemplate && target.Find(top.Uuid) is { IsUsable: true } there)
+            {
+                replica = Identity(there.Slot!).Equals(Identity(top.Slot)) ? there : throw Refusal.Conflict(
+                    $"the target domain has a different volume with the UUID of template {top.Name}. Delete it, or choose another domain.");
+                return;
+            }
+            using var locked = target.Lock(lent.Volumes.Select(volume => volume.Uuid));
+            await target.TakeBackAsync(source.Domain, lent.Volumes);
+            await CopyAsync(lent, progress, stop);
+            replica = isTemplate ? await target.SettleAsync([target.Find(top.Uuid)!]) : target.Find(top.Uuid);
+        });
+        target.Fenced(replica!.Name);
+        return replica;
+    }
+
+    static object Identity(VolumeSlot slot) => (slot.Role, slot.Image, slot.CreatedUnixSeconds, slot.CapacityBytes, slot.Format);
+
+    async Task<IDisposable> BringTemplateAsync(Guid template, CancellationToken stop)
+    {
+        await new VolumeMove(source, forTemplates ?? target).ReplicateAsync($"{template}", new Progress<double>(), stop);
+        return target.KeepTemplate(template);
+    }
+
     /// <summary>It is not in the source: either it never was, or an earlier move ended before its last step.</summary>
     async Task<VolumeInfo> GoOnAsync(string reference)
     {
@@ -112,6 +144,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target)
 
     async Task CopyAsync(ILeavingChain leaving, IProgress<double> progress, CancellationToken stop)
     {
+        using var kept = leaving.Template is { } template ? await BringTemplateAsync(template, stop) : null;
         var (done, all) = (0L, 2 * leaving.Volumes.Sum(volume => volume.AllocatedBytes));
         try
         {

@@ -98,10 +98,32 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
                 return KeepAsync;
             case (LiveKind.Arrival, true) or (LiveKind.Departure, false):
                 return KeepAsync;
+            case (LiveKind.Arrival or LiveKind.Departure, _) when volume.Mark.Text == LiveMark.WithSnapshots:
+                await GiveUpSnapshotsAsync(volume);
+                return () => DeleteAsync(volume);
             case (LiveKind.Spare, _):
                 return () => Task.CompletedTask;
             default:
                 return () => DeleteAsync(volume);
+        }
+    }
+
+    /// <summary>Down to the first one that has another use. From the base up, so that a repetition finds the rest.</summary>
+    async Task GiveUpSnapshotsAsync(VolumeInfo top)
+    {
+        Stack<VolumeInfo> unused = [];
+        foreach (var layer in SnapshotList.WithoutTemplate(work.Chain(top)).Skip(1).Where(layer => layer.Mark is null))
+        {
+            if (work.ChildrenOf(layer).Count > 1 || await work.UsersAsync(layer) is not [])
+            {
+                break;
+            }
+            unused.Push(layer);
+        }
+        using var locked = work.Locks.Take(unused.Select(layer => layer.Uuid));
+        foreach (var layer in unused)
+        {
+            await GiveUpAsync(layer, top.Mark!);
         }
     }
 

@@ -6,15 +6,17 @@ namespace OvirtSpm.VolumeOps.Live;
 delegate Task<VolumeInfo> CreateMarked(CreateVolumeRequest request, Func<VolumeSlot, VolumeSlot> amend);
 
 /// <summary>G1: how operations begin. All that can be refused is refused before the first mark; asked again, what is missing is added.</summary>
-sealed class LiveMarking(ImageWork work, CreateMarked create)
+sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrivals)
 {
     /// <param name="mark">Names the host and the operation.</param>
     public Task BeginAsync(LiveStep step, LiveMark mark) => step switch
     {
         LiveStep.Overlays asked => OverlaysAsync(asked.Layers, mark with { Kind = LiveKind.Overlay, Text = SnapshotList.Checked(asked.Name, "snapshot") }),
         LiveStep.Scratch asked => ScratchAsync(asked.Layers, mark with { Kind = LiveKind.Spare }),
-        LiveStep.Arrival asked => ArrivalAsync(asked, mark with { Kind = LiveKind.Arrival }),
-        LiveStep.Departure asked => DepartureAsync(asked.Volume, mark with { Kind = LiveKind.Departure }),
+        LiveStep.Arrival asked => ArrivalAsync(
+            asked, mark with { Kind = LiveKind.Arrival, Text = asked.Parent is null ? "" : LiveMark.WithSnapshots }),
+        LiveStep.Departure asked => DepartureAsync(
+            asked.Volume, mark with { Kind = LiveKind.Departure, Text = asked.WithSnapshots ? LiveMark.WithSnapshots : "" }),
         LiveStep.Join asked => JoinAsync(asked, mark),
         LiveStep.Enlarge asked => EnlargeAsync(asked, mark with { Kind = LiveKind.Resize }),
         _ => throw new InvalidOperationException("a closed set of steps"),
@@ -47,16 +49,49 @@ sealed class LiveMarking(ImageWork work, CreateMarked create)
                 $"volume {asked.Volume} already exists in the other pool. " +
                 "If an earlier move left it there, delete the copy that no guest has used since.");
         }
+        var below = asked.Parent is { } parent ? work.Chain(work.Find($"{parent}")) : [];
+        using var locked = work.Locks.Share(below.Select(layer => layer.Uuid));
+        var snapshots = below.Where(layer => layer.Slot?.Role != VolumeRole.Shared).ToList();
+        if (work.Find(asked.Volume) is not { Tags.Initializing: false })
+        {
+            await ClaimAsync(snapshots, mark with { Kind = LiveKind.Spare, Text = "" });
+        }
         // QEMU writes all of a raw target.
-        await create(new CreateVolumeRequest($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true), slot => mark.On(slot with { Description = asked.Description }));
+        await create(
+            new($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true, Parent: asked.Parent?.ToString()),
+            slot => mark.On(slot with { Description = asked.Description }));
+        // From here on, the mark of the top covers them.
+        foreach (var snapshot in snapshots)
+        {
+            await work.WriteSlotAsync(snapshot, LiveMark.Without);
+        }
+    }
+
+    /// <summary>Makes copied snapshots usable. They are marked first, from the top down, so that an interruption deletes them.</summary>
+    async Task ClaimAsync(List<VolumeInfo> snapshots, LiveMark spare)
+    {
+        if (snapshots.Find(layer => layer.Tags.MovedFrom is null && layer.Mark != spare) is { } other)
+        {
+            throw Refusal.Conflict($"volume {other.Name} of the target domain was not copied for this move. Nothing was changed.");
+        }
+        List<VolumeInfo> copies = [];
+        foreach (var snapshot in snapshots.Where(layer => layer.Tags.MovedFrom is not null))
+        {
+            copies.Add(await MarkAsync(snapshot, spare.On));
+        }
+        await (copies is [] ? Task.CompletedTask : arrivals.SettleAsync(copies));
     }
 
     async Task DepartureAsync(Guid uuid, LiveMark mark)
     {
         using var locked = work.Locks.Take([uuid]);
-        if (await UsedAsync(uuid, mark) is var disk && disk.Mark != mark)
+        var disk = await UsedAsync(uuid, mark);
+        if (disk.Mark?.Operation != mark.Operation)
         {
             RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "cannot be moved"));
+        }
+        if (disk.Mark != mark && disk.Mark?.Text != LiveMark.WithSnapshots)
+        {
             await MarkAsync(disk, mark.On);
         }
     }

@@ -23,10 +23,10 @@ sealed class LiveOperations
     volatile TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea ground, IChoice choice,
-        TimeProvider clock, ILogger log)
+        TimeProvider clock, ILogger log, MoveTarget arrivals)
     {
         (this.work, this.choice, this.clock, this.log) = (work, choice, clock, log);
-        marking = new LiveMarking(work, create);
+        marking = new LiveMarking(work, create, arrivals);
         conclusion = new LiveConclusion(work, imager, new DecisionStore(ground));
         drift = new ImageDrift(work, imager);
     }

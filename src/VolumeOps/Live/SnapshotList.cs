@@ -29,6 +29,10 @@ static class SnapshotList
             var broken => throw Refusal.Conflict($"volume {volume.Name}: {((ImageChain.Broken)broken).Text}."),
         };
 
+    /// <summary>The first volume of a chain, and its snapshots.</summary>
+    public static List<VolumeInfo> WithoutTemplate(IReadOnlyList<VolumeInfo> chain) =>
+        [chain[0], .. Pairs(chain).Select(pair => pair.Lower)];
+
     /// <summary>All that are read through it, the lowest first. Its own chain is whole, so there is no ring.</summary>
     public static IEnumerable<VolumeInfo> Above(VolumeInfo volume, IReadOnlyList<VolumeInfo> all) => volume.Slot?.Role == VolumeRole.Shared ? []
         : ImageChain.ChildrenOf(volume.Uuid, all).SelectMany(child => Above(child, all).Prepend(child));

@@ -21,6 +21,10 @@ interface IWorkingPool : IStoragePool
     /// <returns>As it was.</returns>
     Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop);
 
+    /// <inheritdoc cref="ReplicaRequest"/>
+    Task<VolumeReply> ReplicateVolumeAsync(IMoveSource source, string volume, IProgress<double> progress, CancellationToken stop) =>
+        throw Refusal.Unsupported("local storage cannot link to a template of another domain. Copy it with 'spm volume create --from'.");
+
     /// <summary>Takes a volume of another domain in.</summary>
     Task<VolumeReply> ReceiveVolumeAsync(IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop);
 }

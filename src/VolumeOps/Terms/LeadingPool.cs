@@ -69,8 +69,12 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public Task<VolumeReply> ReceiveVolumeAsync(
         IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Changes.AskAsync(
         id, OperationKind.Create,
-        async known => Describe(await new VolumeMove(source, Arriving(known)).RunAsync(reference, progress, stop)),
+        async known => Describe(await new VolumeMove(source, Arriving(known), Arriving()).RunAsync(reference, progress, stop)),
         CreatedBefore);
+
+    public async Task<VolumeReply> ReplicateVolumeAsync(
+        IMoveSource source, string volume, IProgress<double> progress, CancellationToken stop) =>
+        Describe(await new VolumeMove(source, UnlessInterim(Arriving())).ReplicateAsync(volume, progress, stop));
 
     public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
         CreateOnceAsync(request, new ImageOrigin.FileOf(file), progress, stop);

@@ -72,12 +72,23 @@ public sealed class LiveMoveCrashTests
         await using var files = await LivePool.StartAsync("file", 1);
         var (guest, random) = (block.Guest, new Random(4));
         LivePool[] pools = [block, files];
+        foreach (var line in (string[])["volume rename db base", "volume template base", "volume create db --parent base"])
+        {
+            await block.SpmAsync(line);
+        }
         await guest.StartAsync(block.Host);
+        await block.RunAsync(new GuestWork.Snapshot("a"));
+        var frozen = await block.WritesInAsync("db@a");
+        // The kills are spread over the time of a whole move.
+        await block.RunAsync(new GuestWork.Move(files.Host.Url));
+        var move = System.Diagnostics.Stopwatch.StartNew();
+        await files.RunAsync(new GuestWork.Move(block.Host.Url) { Disks = ["db"] });
+        move.Stop();
         for (var round = 0; round < Rounds; round++)
         {
             var victim = round % 3;
             await pools[0].BeginAsync(new GuestWork.Move(pools[1].Host.Url) { Disks = ["db"] });
-            await Task.Delay(random.Next(1500));
+            await Task.Delay(1.5 * random.NextDouble() * move.Elapsed);
             await (victim < 2 ? pools[victim].Host.KillAsync() : guest.KillAsync());
             if (victim < 2)
             {
@@ -88,9 +99,10 @@ public sealed class LiveMoveCrashTests
             {
                 await guest.WritesOnAsync();
             }
-            var volumes = await Task.WhenAll(pools.Select(pool => pool.Host.Client.AskAsync(new ListVolumesRequest())));
+            var volumes = await Task.WhenAll(pools.Select(async pool =>
+                (await pool.Host.Client.AskAsync(new ListVolumesRequest())).Where(volume => volume.Role != "template").ToList()));
             TestContext.Current.TestOutputHelper?.WriteLine($"{round}: victim {victim}, moved: {volumes[0] is []}");
-            Assert.Single(volumes.SelectMany(some => some));
+            Assert.Equal(["db", "db@a"], Assert.Single(volumes, some => some is not []).Select(volume => volume.Alias).Order());
             if (volumes[0] is [])
             {
                 Array.Reverse(pools);
@@ -102,6 +114,7 @@ public sealed class LiveMoveCrashTests
         {
             await files.RunAsync(new GuestWork.Move(block.Host.Url) { Disks = ["db"] });
         }
+        Assert.Equal(frozen, await block.WritesInAsync("db@a"));
         await block.VerifyAsync();
     }
 

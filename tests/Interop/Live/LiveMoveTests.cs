@@ -78,6 +78,8 @@ public sealed class LiveMoveTests
         await using var files = await starting;
         await block.Guest.StartAsync(block.Host);
 
+        await block.RunAsync(new GuestWork.Snapshot("s1"));
+        var frozen = await block.WritesInAsync("db@s1");
         var dying = block.Guest.Relay.At("human-monitor-command", isRun: true, block.Guest.KillAsync);
         await block.RefusedAsync(new GuestWork.Move(files.Host.Url), "rolled back");
         await dying;
@@ -99,6 +101,7 @@ public sealed class LiveMoveTests
         await dying;
         Assert.Empty(await files.Host.Client.AskAsync(new ListVolumesRequest()));
         await block.Guest.StartAsync(block.Host);
+        Assert.Equal(frozen, await block.WritesInAsync("db@s1"));
         await block.VerifyAsync();
     }
 }

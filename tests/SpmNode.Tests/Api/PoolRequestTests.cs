@@ -21,6 +21,7 @@ public sealed class PoolRequestTests
         new DeleteVolumeRequest(Odd, Id, Wipe: true, Discard: true, WithSnapshots: true), new DeleteVolumeRequest(Odd),
         new VolumeChange.Reduce { Volume = Odd }, new VolumeChange.Resize(1L << 41) { Volume = Odd, ExpectedGeneration = 7 }, new VolumeChange.Share { Volume = Odd },
         new VolumeChange.Describe("x") { Volume = Odd }, new VolumeChange.Merge { Volume = Odd, Request = Id }, new VolumeChange.Collapse { Volume = Odd, Request = Id },
+        new ReplicaRequest("http://there", Odd, Id),
         new VolumeChange.Set("d", "illegal", true) { Volume = Odd }, new ArrivalRequest("http://there", Odd, Id, $"spm1.{new string('A', 43)}.1.{new string('A', 43)}"), new SpaceRequest(300, 5, 1024, 80),
         new GuardRequest(null), new GuardRequest(true), new AddDeviceRequest("/dev/x"), new GarbageRequest(false), new GarbageRequest(true),
         new FenceHostRequest(Force: true) { Host = Odd }, new ForgetHostRequest(Odd), new TrimRequest(1, 80),
@@ -57,7 +58,8 @@ public sealed class PoolRequestTests
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
         await using var served = await ServedPool.StartAsync(term);
-        Assert.DoesNotContain(Kinds, kind => kind != typeof(ArrivalRequest) && !kind.IsAssignableTo(typeof(ILocalRequest)) && !served.Pool.Answered.Any(kind.IsAssignableTo));
+        Assert.DoesNotContain(Kinds, kind => !kind.IsAssignableTo(typeof(ArrivalRequest))
+            && !kind.IsAssignableTo(typeof(ILocalRequest)) && !served.Pool.Answered.Any(kind.IsAssignableTo));
     }
 
     static string WireText(IPoolRequest request) => System.Text.Json.JsonSerializer.Serialize(request, request.GetType(), WireJson.Options);

@@ -70,6 +70,7 @@ public sealed class RouteRoleTests
         Operator POST /v1/access
         Operator DELETE /v1/access/{name}
         Operator POST /v1/arrivals
+        Operator POST /v1/replicas
         Operator GET /v1/journal
         Operator GET /v1/garbage
         Operator GET /v1/domain/check
@@ -94,6 +95,7 @@ public sealed class RouteRoleTests
         Admin POST /v1/authority/renew
         Admin POST /v1/rekey
         Admin POST /v1/libvirt/disks
+        Admin POST /v1/libvirt/moves
         Admin POST /v1/libvirt/paths
         """;
 

@@ -20,5 +20,7 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests
 
     public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => Task.FromResult(new PlugDiskReply(request.Domain, "vdb", true));
 
+    public Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request) => PublishAsync();
+
     public Task<LibvirtReply> PublishAsync() => Task.FromResult(new LibvirtReply("/run/spm/disks"));
 }

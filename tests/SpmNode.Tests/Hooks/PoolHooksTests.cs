@@ -109,6 +109,7 @@ public sealed class PoolHooksTests
         [
             typeof(ExtendVolumeRequest), typeof(MeasureVolumeRequest), typeof(AddDeviceRequest), typeof(SpaceRequest), typeof(GuardRequest), typeof(CreateLeaseRequest),
             typeof(RebuildLeasesRequest), typeof(AddGrantRequest), typeof(RemoveGrantRequest), typeof(ArrivalRequest),
+            typeof(ReplicaRequest),
             typeof(FenceHostRequest), typeof(ForgetHostRequest), typeof(TrimRequest),
             // The guest's node tells of the whole task.
             .. typeof(LiveStep).GetNestedTypes(),

@@ -24,6 +24,8 @@ static class ApiExamples
         new UploadRequest(20L << 30, creation),
         new UploadChange.Zero(0, 1 << 20),
         new ArrivalRequest("http://192.0.2.9:7400", "vm1"),
+        new ReplicaRequest("http://192.0.2.9:7400", "debian"),
+        new MovedDiskRequest("db"),
         new DepartureRequest("vm1", domain, Request),
         new AddDeviceRequest("/dev/mapper/3600a0b80002f4d2f"),
         new SpaceRequest(OvercommitPercent: 300, ReservePercent: 5, WarnPercent: 85),

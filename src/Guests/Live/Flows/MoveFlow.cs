@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>Mirrors a disk into one volume of another pool, whose node runs on the same host.</summary>
+/// <summary>Copies the snapshots of a disk to another domain and mirrors its top. The other node runs on the same host.</summary>
 /// <remarks>
 /// Each pool has a verdict of its own, so that each ends its part without the other. The target's is written first and taken back last:
 /// a crash in between leaves two equal disks, never none.
@@ -15,6 +15,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     bool hasDisksHere = true;
+    string? flattenedBecause;
 
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
@@ -32,13 +33,29 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
 
         var peer = new MovePeer(move.To, LiveMark.TaskOf(there.HostId, Work.Operation));
         Work.Keep(Work.Note with { Peer = peer });
+        var keepsChain = disk.Volumes.Count > 1 && await CopyBelowAsync(move, disk, other);
+        if (Work.IsCancelled)
+        {
+            return;
+        }
         // A LUN rounds a raw disk up to whole extents, and a mirror needs the same size.
         var (slot, size) = (disk.Top.Slot!, disk.Image.SizeBytes);
         var isRaw = slot.Format == VolumeFormat.Raw && size % DomainLimits.ExtentBytes == 0;
-        var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, new LiveStep.Arrival(disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", slot.Description)));
-        Work.Keep(Work.Note with { Peer = peer with { Path = target.Path } });
-        var layer = new DiskLayer(disk.Top.Uuid, target.Path!, target.IsDevice, isRaw, ReadOnly: false) { IsFile = target.IsFile };
-        await (await guest.ControlAsync()).MirrorAsync(Work, disk, guest.Admit(layer), move.BytesPerSecond);
+        var arrival = new LiveStep.Arrival(
+            disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", slot.Description, keepsChain ? disk.Top.Parent : null);
+        var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, arrival, IsManaged: guest.LibvirtDomain is not null));
+        Work.Keep(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path } });
+        if (keepsChain && target.Below?.Count != disk.Volumes.Count - 1)
+        {
+            throw Refusal.Conflict("the chain in the target domain differs from the guest's. Try again.");
+        }
+        DiskLayer[] layers =
+        [
+            new(disk.Top.Uuid, target.Path!, target.IsDevice, isRaw, ReadOnly: false) { IsFile = target.IsFile },
+            .. disk.Volumes.Skip(1).Zip(target.Below ?? [], (volume, at) =>
+                new DiskLayer(volume.Uuid, at.Path, at.IsDevice, volume.Slot!.Format == VolumeFormat.Raw, true) { IsFile = at.IsFile }),
+        ];
+        await (await guest.ControlAsync()).MirrorAsync(Work, disk, [.. layers.Select(layer => guest.Admit(layer))], move.BytesPerSecond);
     }
 
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
@@ -49,7 +66,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             var graph = await guest.GraphAsync();
             var hasSwitched = graph.Chains.Any(chain => IsTarget(guest, chain.Images[0], source)) || guest.ChainWith(graph, source.Uuid) is null && await Host.IsDecidedAsync(Work);
             await AgreeAsync(guest, source, hasSwitched);
-            await (hasSwitched ? LeaveAsync(guest, SnapshotList.ChainOf(source, pool.All)) : guest.DropAsync(image => IsTarget(guest, image, source)));
+            var chain = SnapshotList.ChainOf(source, pool.All);
+            await (hasSwitched ? LeaveAsync(guest, chain) : DropTargetAsync(guest, chain));
             await ConcludeAsync(hasSwitched);
         }
         else
@@ -67,7 +85,9 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     public override async Task<VolumeReply> ResultAsync()
     {
         await using var other = Other();
-        if (Host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == Work.Note.Qmp).Asked is { } watched && (await other.GuestsAsync()).All(known => known.Name != watched.Name))
+        if (LibvirtAddress.DomainOf(Work.Note.Qmp) is null
+            && Host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == Work.Note.Qmp).Asked is { } watched
+            && (await other.GuestsAsync()).All(known => known.Name != watched.Name))
         {
             if (hasDisksHere)
             {
@@ -106,6 +126,31 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
     }
 
+    /// <returns>False if the disk moves as one volume instead.</returns>
+    async Task<bool> CopyBelowAsync(GuestWork.Move move, LiveDisk disk, NodeClient other)
+    {
+        try
+        {
+            await new SnapshotReplicas(Host, Work, other).CopyAsync(disk);
+        }
+        catch (Refusal why) when (why.Code == RefusalCode.Conflict && !move.NeedsSnapshots)
+        {
+            flattenedBecause = why.Message;
+            return false;
+        }
+        await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid, WithSnapshots: true));
+        return true;
+    }
+
+    async Task DropTargetAsync(LiveGuest guest, IReadOnlyList<VolumeInfo> chain)
+    {
+        await guest.DropAsync(image => IsTarget(guest, image, chain[0]));
+        foreach (var depth in Enumerable.Range(1, chain.Count - 1))
+        {
+            await guest.DropAsync(image => image.Node == $"{Work.Name}-{depth}");
+        }
+    }
+
     async Task LeaveAsync(LiveGuest guest, IReadOnlyList<VolumeInfo> chain)
     {
         foreach (var layer in chain)
@@ -116,9 +161,10 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             await Host.Node().DeactivateAsync(chain[0].Name, force: true);
         }
-        if (chain is [_, { Slot.Role: not VolumeRole.Shared } snapshot, ..] && Work.Told.Remark is null)
+        if (chain is [{ Mark.Text: "" }, { Slot.Role: not VolumeRole.Shared } snapshot, ..] && Work.Told.Remark is null)
         {
-            Remark($"Its snapshots stay in the source pool; the newest is '{snapshot.Alias ?? snapshot.Name}'.");
+            Remark($"Its snapshots stay in the source pool; the newest is '{snapshot.Alias ?? snapshot.Name}'."
+                + (flattenedBecause is null ? "" : $" They could not move: {flattenedBecause}"));
         }
     }
 
@@ -133,11 +179,31 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         try
         {
             await other.AskPeerAsync(new PeerStep.Conclude(peer.Task, hasMoved));
+            if (!hasMoved)
+            {
+                await new SnapshotReplicas(Host, Work, other).DiscardAsync();
+            }
+            else if (LibvirtAddress.DomainOf(Work.Note.Qmp) is { } domain)
+            {
+                await HandOverAsync(other, domain);
+            }
         }
         catch (Refusal away) when (!Work.Note.HasStarted)
         {
             Remark(
                 $"The other pool was not notified ({away.Message.TrimEnd('.')}); it completes its part when no guest has the copy open.");
+        }
+    }
+
+    async Task HandOverAsync(NodeClient other, Guid domain)
+    {
+        try
+        {
+            await other.FollowMoveAsync(new MovedDiskRequest($"{Work.Note.Disks[0]}", domain, Work.Note.Guest));
+        }
+        catch (Refusal old) when (old.IsUnknownThere || old.Code == RefusalCode.NotFound)
+        {
+            Remark($"The other node does not watch the guest: {old.Message}");
         }
     }
 

@@ -46,7 +46,7 @@ sealed class BlockStoragePool : LeadingPool
         };
         var images = new ImageChanges(work, imager, GrowthPolicy.Default);
         var live = new LiveOperations(
-            work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log);
+            work, (request, amend) => creation.CreateAsync(request, amend: amend), imager, term.Domain, choice, clock, log, Arriving());
         IRecoveryRule[] rules =
         [
             new CreateRule(term, removal, images.TidyRolesAsync),

@@ -16,7 +16,8 @@ static class DomainDescription
             SpaceDescription.Describe(SpaceRules.Of(view)), domain.Description.Description is { Length: > 0 } text ? text : null, domain.Timing.FailoverBound.TotalSeconds,
             [.. group.PhysicalVolumes.Skip(1).Select(pv => new DomainDeviceReply(pv.DeviceHint, pv.ExtentCount * group.ExtentSizeBytes, domain.Devices.Sees(pv)))],
             await LargerAsync(view),
-            DeposedHostId: term.Spared is null ? null : term.Open?.Host, HasOpenTerm: term.Open is not null);
+            DeposedHostId: term.Spared is null ? null : term.Open?.Host, HasOpenTerm: term.Open is not null,
+            FreeSlots: SlotGeometry.MaximumVolumes - group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name)));
     }
 
     static async Task<IReadOnlyList<DomainDeviceReply>> LargerAsync(DomainView view)

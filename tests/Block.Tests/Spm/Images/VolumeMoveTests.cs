@@ -299,6 +299,8 @@ public sealed class VolumeMoveTests
 
         public Guid Domain => source.Domain;
 
+        public Task LendAsync(string reference, Func<ILeavingChain, Task> copy) => source.LendAsync(reference, copy);
+
         /// <summary>With how often it was asked before.</summary>
         public Action<int> Before { get; init; } = _ => { };
 
