@@ -19,15 +19,6 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
 
     static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(200);
 
-    /// <remarks>
-    /// A secret goes no further than to the node that it was shown to: that one says who asks. So it does for web pages, and judges whose they are: the next
-    /// host would take this node's own for another site's.
-    /// </remarks>
-    static readonly HashSet<string> ofConnection = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "Authorization", "Cookie", "Origin", "Connection", "Host", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Expect", "TE", "Trailer", "Proxy-Connection", Access.CallerHeader,
-    };
-
     readonly ConcurrentDictionary<string, long> keyless = [];
 
     /// <summary>Whoever asked sets the limit by going away: a long poll lasts.</summary>
@@ -71,7 +62,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
                 next = new Uri(next, location);
                 continue;
             }
-            await AnswerAsync(context, response);
+            await HttpRelay.AnswerAsync(context, response);
             return;
         }
     }
@@ -88,45 +79,15 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
 
     async Task<HttpResponseMessage> SendAsync(HttpContext context, Uri there, Caller caller, byte[]? body)
     {
-        var asked = context.Request;
-        using var request = new HttpRequestMessage(new HttpMethod(asked.Method), there)
-        {
-            Content = body is { Length: > 0 } ? new ByteArrayContent(body) : body is null ? new StreamContent(asked.Body) : null,
-        };
-        foreach (var (name, values) in asked.Headers.Where(header => !ofConnection.Contains(header.Key)))
-        {
-            if (!request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values))
-            {
-                request.Content?.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
-            }
-        }
-        request.Headers.Add(Access.CallerHeader, caller.ToHeader(Operators.AddressOf(context)));
+        using var request = HttpRelay.RequestOf(context, there, caller,
+            body is { Length: > 0 } ? new ByteArrayContent(body) : body is null ? new StreamContent(context.Request.Body) : null);
         try
         {
             return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted);
         }
         catch (Exception failed) when (failed is HttpRequestException or SocketException || failed is OperationCanceledException && !context.RequestAborted.IsCancellationRequested)
         {
-            throw Refusal.Unavailable(SpmSilence.Of(status(), there.GetLeftPart(UriPartial.Authority)).Describe(failed.GetBaseException().Message));
-        }
-    }
-
-    static async Task AnswerAsync(HttpContext context, HttpResponseMessage response)
-    {
-        var answer = context.Response;
-        answer.StatusCode = (int)response.StatusCode;
-        foreach (var (name, values) in response.Headers.Concat(response.Content.Headers).Where(header => !ofConnection.Contains(header.Key)))
-        {
-            answer.Headers[name] = values.ToArray();
-        }
-        try
-        {
-            await response.Content.CopyToAsync(answer.Body, context.RequestAborted);
-        }
-        catch (Exception cut) when (cut is HttpRequestException or IOException)
-        {
-            // A length was promised: whoever reads must not take what came for all of it.
-            context.Abort();
+            throw Refusal.Unavailable(SpmSilence.Of(status(), DomainPath.NodeOf(there)).Describe(failed.GetBaseException().Message));
         }
     }
 }

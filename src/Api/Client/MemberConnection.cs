@@ -18,7 +18,7 @@ static class MemberConnection
         ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false,
         // An extend must not pay for a handshake.
         PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, PooledConnectionLifetime = Timeout.InfiniteTimeSpan,
-        ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen || asked.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps, asked.DnsEndPoint, stop),
+        ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen, asked.InitialRequestMessage.RequestUri, asked.DnsEndPoint, stop),
     };
 
     static bool IsMeant(IMembers members, DnsEndPoint host, X509Certificate2? shown)
@@ -31,8 +31,9 @@ static class MemberConnection
         return isMeant;
     }
 
-    static async ValueTask<Stream> ConnectAsync(IMembers members, bool mayBePlain, DnsEndPoint host, CancellationToken stop)
+    static async ValueTask<Stream> ConnectAsync(IMembers members, bool isOpen, Uri? request, DnsEndPoint host, CancellationToken stop)
     {
+        var mayBePlain = isOpen || request?.Scheme == Uri.UriSchemeHttps;
         await members.LookForAsync(host.Host, host.Port);
         var isTls = members.SpeaksTls(host.Host, host.Port);
         if (!isTls && !mayBePlain && !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(host.Host)}"))
@@ -50,7 +51,7 @@ static class MemberConnection
             await tls.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
-                    TargetHost = TlsListener.ServerName,
+                    TargetHost = DomainPath.ServerNameFor(request, TlsListener.ServerName),
                     ClientCertificateContext = SslStreamCertificateContext.Create(members.Certificate, null, offline: true),
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                     RemoteCertificateValidationCallback = (_, shown, _, _) => IsMeant(members, host, shown as X509Certificate2),

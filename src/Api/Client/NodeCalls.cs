@@ -34,7 +34,8 @@ sealed class NodeCalls : IDisposable
             ConnectCallback = (asked, stop) => isLocal ? LocalSocket.ConnectAsync(node.LocalPath, asked.DnsEndPoint, stop) : NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
         })
         {
-            BaseAddress = isLocal ? LocalSocket.Node : node,
+            BaseAddress = isLocal ? LocalSocket.Node
+                : DomainPath.Of(node.AbsolutePath) is "" ? node : new Uri($"{DomainPath.NodeOf(node)}/"),
             Timeout = timeout,
         };
         retry = new ResiliencePipelineBuilder().AddRetry(new RetryStrategyOptions
@@ -161,7 +162,7 @@ sealed class NodeCalls : IDisposable
     /// <summary>The node that was asked lives and sent us on: it knows who the SPM is, and how long that one has been silent.</summary>
     async Task<Refusal> SpmSilenceAsync(Uri spm, string why)
     {
-        var url = spm.GetLeftPart(UriPartial.Authority);
+        var url = DomainPath.NodeOf(spm);
         StatusReply? status = null;
         try
         {
@@ -175,7 +176,7 @@ sealed class NodeCalls : IDisposable
         return new Refusal(RefusalCode.Unavailable, SpmSilence.Of(status, url).Describe(why)) { Silence = why };
     }
 
-    static async Task<Refusal> RefusalOfAsync(HttpResponseMessage response)
+    public static async Task<Refusal> RefusalOfAsync(HttpResponseMessage response)
     {
         try
         {

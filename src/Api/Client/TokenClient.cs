@@ -23,6 +23,11 @@ static class TokenClient
         // What hosts and people note down begins with http://. One port answers both; on that of the web no node does.
         var port = address.Scheme == Uri.UriSchemeHttp && address.IsDefaultPort ? NodeAddress.UsualPort : address.Port;
         var there = new UriBuilder(address) { Scheme = Uri.UriSchemeHttps, Port = port };
-        return new NodeClient(there.Uri.GetLeftPart(UriPartial.Authority), timeout, new TokenConnection(tokens, NodeAddress.IsForOwnHostOnly(url)), spm, isStrange);
+        var connection = new TokenConnection(tokens, NodeAddress.IsForOwnHostOnly(url))
+        {
+            // The token for a move is the source domain's own, which only its node knows.
+            ServerName = DomainPath.ServerNameFor(isStrange ? address : null, TlsListener.PoolName),
+        };
+        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isStrange);
     }
 }

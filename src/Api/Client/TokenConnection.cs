@@ -37,6 +37,8 @@ sealed class TokenConnection : DelegatingHandler
         };
     }
 
+    public string ServerName { get; init; } = TlsListener.PoolName;
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (!isKnown)
@@ -52,7 +54,7 @@ sealed class TokenConnection : DelegatingHandler
                 one.Release();
             }
         }
-        request.Headers.Host = TlsListener.PoolName;
+        request.Headers.Host = ServerName;
         request.Headers.Authorization = mine is null ? null : new AuthenticationHeaderValue("Bearer", mine.Reveal());
         return await base.SendAsync(request, cancellationToken);
     }
@@ -62,7 +64,7 @@ sealed class TokenConnection : DelegatingHandler
     {
         var node = address.GetLeftPart(UriPartial.Authority);
         // By this name HttpClient asks for the certificate, too.
-        using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { Host = TlsListener.PoolName } };
+        using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { Host = ServerName } };
         using var response = await base.SendAsync(request, stop);
         if (!response.IsSuccessStatusCode || await ReadAsync(response) is not { } named)
         {

@@ -24,6 +24,16 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         return next(connection);
     };
 
+    /// <summary>For the socket to which a gateway connects. Its own user counts for nothing: it relays other callers.</summary>
+    public ConnectionDelegate RememberGateway(ConnectionDelegate next) => connection =>
+    {
+        if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket })
+        {
+            connection.Features.Set(new Gateway(new Asking(socket, callers)));
+        }
+        return next(connection);
+    };
+
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
         if (context.GetEndpoint() is not RouteEndpoint route)
@@ -35,6 +45,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
             Role.None => next(context),
             { } least when context.Connection.ClientCertificate is not null => AskMemberAsync(least, context, next),
             { } least when auth is not null && TokenOf(context.Request) is { } shown => AskTokenAsync(shown, least, context, next),
+            { } least when context.Features.Get<Gateway>() is { } gateway => AskGatewayAsync(gateway, least, context, next),
             // Read every few seconds: nobody is looked for who sees it in any case.
             Role.Metrics when context.Features.Get<Asking>() is { IsElsewhere: false } => next(context),
             { } least when context.Features.Get<Asking>() is { } asking => asking.Known is { } known && known.Role >= least ? next(context) : AskAsync(asking, least, context, next),
@@ -46,6 +57,8 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     /// <exception cref="Refusal">Whoever asks may not.</exception>
     public static T Require<T>(HttpContext context, Role least, T request) => CallerOf(context) is var caller && caller?.Role >= least
         ? request : throw new Refusal(RefusalCode.Denied, Lacks(caller ?? new Caller(Role.None, "somebody"), least));
+
+    public static bool IsFromGateway(HttpContext context) => context.Features.Get<Gateway>() is not null;
 
     /// <returns>The one behind a request that was let in; null when its route does not ask for him.</returns>
     public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Asking>()?.Known;
@@ -66,6 +79,13 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
             : new Caller(Role.None, $"an unidentified client, through host id {host},");
         await LetInAsync(caller, least, context, next);
     }
+
+    /// <summary>A TLS connection comes unchanged from another machine, so only a plain one can name a caller.</summary>
+    static async Task AskGatewayAsync(Gateway gateway, Role least, HttpContext context, RequestDelegate next) =>
+        await (!context.Request.IsHttps && await gateway.Process.FindAsync() is { Role: Role.Admin }
+            && Caller.Of(context.Request.Headers[CallerHeader].ToString()) is { } caller
+            ? LetInAsync(caller, least, context, next)
+            : Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "this request needs a token or the key of a host."));
 
     /// <remarks>Other kinds of authorization are for whatever stands before a node, and were never looked at here.</remarks>
     public static string? TokenOf(HttpRequest request) =>
@@ -131,6 +151,8 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         + $"{(caller.HasToken ? "Use another token." : "Run the command as root.")}";
 
     static string Word(Role role) => role.ToString().ToLowerInvariant();
+
+    sealed record Gateway(Asking Process);
 
     sealed class Asking(Socket socket, ICallers callers)
     {

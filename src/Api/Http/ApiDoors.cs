@@ -21,6 +21,12 @@ sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? nam
 
     public Socket? Local => local;
 
+    /// <summary>The socket for the host's gateway, on a host with several domains.</summary>
+    public Socket? Gateway { get; init; }
+
+    /// <summary>The path in the address that the node advertises; see <see cref="DomainPath"/>.</summary>
+    public string OwnPath { get; init; } = "";
+
     public IMembers? Members => members;
 
     public IForwarder? Forwarder => forwarder;

@@ -14,14 +14,14 @@ namespace OvirtSpm.Api.Http;
 static class ApiServer
 {
     /// <summary>Far above any request. Larger ones cost memory and time of a node that has leases to renew; pieces of a disk set a limit of their own.</summary>
-    const long LargestRequestBytes = 64 << 10;
+    public const long LargestRequestBytes = 64 << 10;
 
     /// <summary>Which host is meant, by name or host id, where it is not the one that is asked.</summary>
     public const string HostHeader = "Spm-Host";
 
-    /// <param name="listener">Bound and listening; stays the caller's.</param>
+    /// <param name="listener">Bound and listening; stays the caller's. Null if a gateway has the port.</param>
     /// <param name="life">What begins and ends with the API. Its end has no time limit: the framework's 30 s would cut a hand-over off.</param>
-    public static WebApplication Build(Socket listener, INodeService node, IHostedService? life = null, ApiDoors? doors = null)
+    public static WebApplication Build(Socket? listener, INodeService node, IHostedService? life = null, ApiDoors? doors = null)
     {
         doors ??= new ApiDoors();
         var access = new Access(doors.Callers, doors.Members, doors.People);
@@ -30,7 +30,7 @@ static class ApiServer
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
-            foreach (var door in new[] { listener, doors.Local }.OfType<Socket>())
+            foreach (var door in new[] { listener, doors.Local, doors.Gateway }.OfType<Socket>())
             {
                 kestrel.ListenHandle((ulong)door.Handle, connections =>
                 {
@@ -38,8 +38,8 @@ static class ApiServer
                     {
                         connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), doors.Audit).Guard);
                     }
-                    connections.Use(access.Remember);
-                    if (door == listener && doors.Members is { } members)
+                    connections.Use(door == doors.Gateway ? access.RememberGateway : access.Remember);
+                    if (door != doors.Local && doors.Members is { } members)
                     {
                         TlsListener.Open(connections, members, doors.People);
                     }
@@ -65,6 +65,10 @@ static class ApiServer
             }
         });
         var app = builder.Build();
+        if (doors.OwnPath.Length > 0)
+        {
+            app.Use((context, next) => DomainPath.StripAsync(doors.OwnPath, context, next));
+        }
         if (doors.Audit is { } audit)
         {
             app.Use(new Audit(audit, node.History, TimeProvider.System).WatchAsync);
@@ -222,7 +226,7 @@ static class ApiServer
 
     static bool IsUpload(HttpRequest request) => HttpMethods.IsPut(request.Method) && !request.Path.StartsWithSegments("/v1/attachments");
 
-    static async Task AnswerRefusalsAsync(HttpContext context, RequestDelegate next)
+    internal static async Task AnswerRefusalsAsync(HttpContext context, RequestDelegate next)
     {
         if (IsUpload(context.Request) && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

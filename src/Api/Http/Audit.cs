@@ -8,7 +8,7 @@ namespace OvirtSpm.Api.Http;
 /// <remarks>Written by the node that did it. What hosts ask for themselves is none of it, nor is each piece of a disk.</remarks>
 /// <param name="write">Takes one line.</param>
 /// <param name="history">The pool's; told of refusals now and then, so that a stranger cannot fill it. Changes are in it already (<see cref="Operators"/>).</param>
-sealed class Audit(Action<string> write, IPoolHistory history, TimeProvider clock)
+sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clock)
 {
     /// <summary>Of refusals a second. Whoever knocks all the time must not fill the disk.</summary>
     const int MostRefusals = 10;
@@ -86,7 +86,7 @@ sealed class Audit(Action<string> write, IPoolHistory history, TimeProvider cloc
         }
         if (told is not null)
         {
-            history.Note(told);
+            history?.Note(told);
         }
     }
 

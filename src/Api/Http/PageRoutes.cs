@@ -12,12 +12,18 @@ static class PageRoutes
     {
         var readings = new LiveReadings(new NodeSight(node, doors.Others), TimeProvider.System);
         _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping);
+        app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
+            LiveStream.SendAsync(http, readings, Introduce(http), () => MayLookAsync(http, doors.People)));
+        MapFilesAndSession(app);
+    }
+
+    /// <summary>The part that needs no node.</summary>
+    public static void MapFilesAndSession(WebApplication app)
+    {
         // Of no use to programs: they have the rest of the API.
         var page = app.MapGroup("").ExcludeFromDescription();
         page.MapGet("/", Role.None, (HttpContext http) => PageFiles.SendAsync(http, PageFiles.Start));
         page.MapGet("/page/{file}", Role.None, (HttpContext http, string file) => PageFiles.SendAsync(http, file));
-        page.MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
-            LiveStream.SendAsync(http, readings, Introduce(http), () => MayLookAsync(http, doors.People)));
         // The token comes as in every request, and was checked when this is reached.
         page.MapPost("/v1/session", Role.Viewer, (HttpContext http) =>
         {
@@ -36,12 +42,14 @@ static class PageRoutes
 
     static string Introduce(HttpContext http)
     {
-        var caller = Access.CallerOf(http);
-        return JsonSerializer.Serialize(
-            new object[] { new object[] { "you", "", new { Who = caller?.Who, Role = caller?.Role.ToString().ToLowerInvariant(), Token = PageCookie.TokenOf(http.Request) is not null } } }, WireJson.Options);
+        var (caller, gateway) = (Access.CallerOf(http), Access.IsFromGateway(http));
+        // A gateway keeps the cookie to itself.
+        var token = gateway ? caller?.HasToken : PageCookie.TokenOf(http.Request) is not null;
+        var you = new { caller?.Who, Role = caller?.Role.ToString().ToLowerInvariant(), token, Gateway = gateway ? true : (bool?)null };
+        return JsonSerializer.Serialize(new object[] { new object[] { "you", "", you } }, WireJson.Options);
     }
 
-    static async ValueTask<bool> MayLookAsync(HttpContext http, IRemoteAuth? auth) =>
+    public static async ValueTask<bool> MayLookAsync(HttpContext http, IRemoteAuth? auth) =>
         auth is null || Access.TokenOf(http.Request) is not { } shown
         || AccessToken.Parse(shown) is { } token && await auth.FindAsync(token) is { Role: >= Role.Viewer };
 }

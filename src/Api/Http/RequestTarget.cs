@@ -20,5 +20,5 @@ static class RequestTarget
 
     /// <param name="host">The address of another node.</param>
     public static Uri At(string host, string target) => new(
-        new Uri(host).GetLeftPart(UriPartial.Authority) + target, new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
+        DomainPath.NodeOf(new Uri(host)) + target, new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
 }

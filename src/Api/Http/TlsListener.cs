@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -26,7 +27,10 @@ static class TlsListener
     static readonly TimeSpan FirstByteLimit = TimeSpan.FromSeconds(30);
 
     /// <param name="auth">Has the certificate for clients that request any other name.</param>
-    public static void Open(ListenOptions door, IMembers members, IRemoteAuth? auth)
+    /// <param name="members">Null for a gateway, which is no member of a domain.</param>
+    /// <param name="divert">Gets each TLS connection before the handshake.</param>
+    public static void Open(
+        ListenOptions door, IMembers? members, IRemoteAuth? auth, Func<ConnectionDelegate, ConnectionDelegate>? divert = null)
     {
         SslStreamCertificateContext? shown = null;
         door.Protocols = HttpProtocols.Http1;
@@ -38,17 +42,18 @@ static class TlsListener
                 await (isTls ? next : plain)(connection);
             }
         });
+        door.Use(divert ?? (next => next));
         door.UseHttps(new TlsHandshakeCallbackOptions
         {
             OnConnection = asked => ValueTask.FromResult(new SslServerAuthenticationOptions
             {
-                ServerCertificateContext = asked.ClientHelloInfo.ServerName switch
+                ServerCertificateContext = DomainPath.WithoutDomain(asked.ClientHelloInfo.ServerName) switch
                 {
                     ServerName => null,
                     PoolName => auth?.Signed,
                     _ => auth?.Shown,
                 } ?? Own(),
-                ClientCertificateRequired = asked.ClientHelloInfo.ServerName == ServerName,
+                ClientCertificateRequired = DomainPath.WithoutDomain(asked.ClientHelloInfo.ServerName) == ServerName,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                 // Only the key counts: neither a clock nor an authority can keep the hosts of a pool apart.
                 // It is checked below, where the lookup can wait for the storage.
@@ -58,20 +63,20 @@ static class TlsListener
         door.Use(next => async connection =>
         {
             var tls = connection.Features.GetRequiredFeature<ISslStreamFeature>().SslStream;
-            if (tls.TargetHostName != ServerName
-                || tls.RemoteCertificate is X509Certificate2 key && await members.FindAsync(key) is not null)
+            if (DomainPath.WithoutDomain(tls.TargetHostName) != ServerName
+                || tls.RemoteCertificate is X509Certificate2 key && members is not null && await members.FindAsync(key) is not null)
             {
                 await next(connection);
             }
             else
             {
-                members.Refuse($"{(connection.RemoteEndPoint as IPEndPoint)?.Address}", answers: false);
+                members?.Refuse((connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "the gateway", answers: false);
             }
         });
 
         SslStreamCertificateContext Own()
         {
-            var (key, last) = (members.Certificate, shown);
+            var (key, last) = (members?.Certificate ?? throw new AuthenticationException("there is no certificate yet"), shown);
             return last?.TargetCertificate == key ? last : shown = SslStreamCertificateContext.Create(key, null, offline: true);
         }
 

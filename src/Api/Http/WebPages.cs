@@ -19,7 +19,8 @@ sealed class WebPages(IReadOnlyCollection<string> names)
         }
         // An attacker's name that leads to this node makes his page one of ours to the browser. Browsers always say how an answer may be packed, and
         // no page can keep them from it; programs that do not are asked for no name. Nor is what is told to everybody: monitoring has names of its own.
-        if (context.Connection.LocalIpAddress is not null && request.Headers.AcceptEncoding.Count > 0 && !IsKnown(request.Host) && request.Path.Value is not ("/healthz" or "/metrics"))
+        if (context.Connection.LocalIpAddress is not null && request.Headers.AcceptEncoding.Count > 0 && !IsKnown(request.Host)
+            && request.Path.Value is not ("/healthz" or "/metrics" or "/metrics/pool"))
         {
             return Denial.WriteAsync(
                 context, StatusCodes.Status421MisdirectedRequest,

@@ -1,0 +1,50 @@
+using Microsoft.AspNetCore.Http;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>Copies a request for the node that serves it, and the response back.</summary>
+static class HttpRelay
+{
+    /// <remarks>
+    /// A secret goes no further than the process that validates it, which names the caller instead. That process also checks the
+    /// origin of web pages: the next host would take this one's page for another site's.
+    /// </remarks>
+    static readonly HashSet<string> ofConnection = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "Authorization", "Cookie", "Origin", "Connection", "Host", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Expect", "TE", "Trailer",
+        "Proxy-Connection", Access.CallerHeader,
+    };
+
+    public static HttpRequestMessage RequestOf(HttpContext context, Uri there, Caller caller, HttpContent? content)
+    {
+        var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), there) { Content = content };
+        foreach (var (name, values) in context.Request.Headers.Where(header => !ofConnection.Contains(header.Key)))
+        {
+            if (!request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values))
+            {
+                request.Content?.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
+            }
+        }
+        request.Headers.Add(Access.CallerHeader, caller.ToHeader(Operators.AddressOf(context)));
+        return request;
+    }
+
+    public static async Task AnswerAsync(HttpContext context, HttpResponseMessage response)
+    {
+        var answer = context.Response;
+        answer.StatusCode = (int)response.StatusCode;
+        foreach (var (name, values) in response.Headers.Concat(response.Content.Headers).Where(header => !ofConnection.Contains(header.Key)))
+        {
+            answer.Headers[name] = values.ToArray();
+        }
+        try
+        {
+            await response.Content.CopyToAsync(answer.Body, context.RequestAborted);
+        }
+        catch (Exception cut) when (cut is HttpRequestException or IOException)
+        {
+            // A length was promised: whoever reads must not take what came for all of it.
+            context.Abort();
+        }
+    }
+}
