@@ -91,6 +91,11 @@ make_package() {
     mv "$stage/usr/share/zsh/site-functions" "$stage/usr/share/zsh/vendor-completions"
 
     cp "$root/packaging/spm-node.service" "$root/packaging/spm-local@.service" "$stage/usr/lib/systemd/system/"
+    cp "$root/packaging/spm-gateway.service" "$stage/usr/lib/systemd/system/"
+    # The nodes of attached domains have the same sandbox.
+    sed -e 's|/etc/spm/node.json|/etc/spm/domains/%i.json|' -e '/^Description=/s|$| of the domain %i|' \
+        -e '/^ExecStart=/s|$| --config /etc/spm/domains/%i.json|' \
+        "$root/packaging/spm-node.service" >"$stage/usr/lib/systemd/system/spm-node@.service"
     install -D "$root/packaging/libvirt-hook" "$stage/etc/libvirt/hooks/qemu.d/spm"
     install -D "$root/packaging/apparmor-libvirt-qemu" "$stage/etc/apparmor.d/abstractions/libvirt-qemu.d/ovirt-spm"
     install -D "$root/packaging/tmpfiles.conf" "$stage/usr/lib/tmpfiles.d/ovirt-spm.conf"

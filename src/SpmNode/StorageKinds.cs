@@ -18,6 +18,10 @@ static class StorageKinds
 
     public static DomainPlace Find(string given, int? sectorSize = null) => Find(new DomainAddress(given, sectorSize));
 
+    /// <param name="name">Null: <c>file</c> for a directory, otherwise the default.</param>
+    public static IStorageKind Named(string? name, string? location) =>
+        All.Single(kind => kind.Name == (name ?? (Directory.Exists(location) ? "file" : All[0].Name)));
+
     /// <summary>For commands that need leases or an SPM.</summary>
     public static SharedPlace Shared(string given, int? sectorSize) => Find(given, sectorSize) as SharedPlace
         ?? throw Refusal.Unsupported($"{given} is on local storage, and this command needs a shared domain.");

@@ -8,7 +8,10 @@ static class CommonOptions
     /// <summary>What may stand for a domain: it says of which kind it is.</summary>
     public const string Place = "its LUN (a block device, a file used as one, or wwid:NAME), its directory, or vg:NAME";
 
-    public static Option<string> Lun() => new("--lun", "--domain") { Description = "access the domain directly, without a node: " + Place };
+    public static Option<string> Lun() => new("--lun", "--domain")
+    {
+        Description = "the name of an attached domain or, to access a domain without a node, " + Place,
+    };
 
     public static Option<string[]> Devices(string what) => new("--device")
     {

@@ -6,7 +6,15 @@ namespace OvirtSpm.Terminal;
 static class Output
 {
     /// <param name="to">stdout unless given.</param>
-    public static void WriteJson<T>(T value, TextWriter? to = null) => (to ?? Console.Out).WriteLine(JsonSerializer.Serialize(value, WireJson.Options));
+    public static void WriteJson<T>(T value, TextWriter? to = null)
+    {
+        if (to is null && CollectedOutput.Current is { } collected)
+        {
+            collected.Json = value;
+            return;
+        }
+        (to ?? Console.Out).WriteLine(JsonSerializer.Serialize(value, WireJson.Options));
+    }
 
     public static void Say<T>(bool asJson, T reply, string sentence)
     {
@@ -33,7 +41,11 @@ static class Output
     /// <returns>The exit code.</returns>
     public static int Report(CheckReport report, bool asJson)
     {
-        if (asJson)
+        if (CollectedOutput.Current is { } collected)
+        {
+            collected.Report = report;
+        }
+        else if (asJson)
         {
             WriteJson(report);
         }
@@ -49,6 +61,11 @@ static class Output
 
     public static void WriteTable(string[] columns, IEnumerable<string[]> rows)
     {
+        if (CollectedOutput.Current is { } collected)
+        {
+            collected.Tables.Add((columns, [.. rows]));
+            return;
+        }
         var lines = rows.Select(row => Array.ConvertAll(row, PlainText.Line)).ToList();
         var widths = columns.Select((name, at) => Math.Max(name.Length, lines.Count == 0 ? 0 : lines.Max(row => row[at].Length))).ToArray();
         if (columns.Any(name => name.Length > 0))

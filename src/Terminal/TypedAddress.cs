@@ -1,3 +1,5 @@
+using OvirtSpm.Api.Http;
+
 namespace OvirtSpm.Terminal;
 
 /// <summary>Where a node is, as people type it: <c>http://host1:7400</c>, <c>host1:7400</c>, <c>host1</c>.</summary>
@@ -7,13 +9,18 @@ static class TypedAddress
     /// <exception cref="Refusal">It is no such address.</exception>
     public static string Parse(string typed)
     {
+        if (typed.StartsWith(LocalSocket.AddressOf("/"), StringComparison.Ordinal))
+        {
+            return typed;
+        }
         var hasScheme = typed.Contains("://", StringComparison.Ordinal);
         if (!Uri.TryCreate(hasScheme ? typed : "http://" + typed, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https") || address.Host.Length == 0)
         {
             throw Refusal.Invalid(
                 $"'{typed}' is not the address of a node: expected HOST:PORT or http://HOST:PORT, e.g. 192.0.2.1:{NodeAddress.UsualPort}.");
         }
-        return hasScheme ? typed : new UriBuilder(address) { Port = HasPort(typed) ? address.Port : NodeAddress.UsualPort }.Uri.GetLeftPart(UriPartial.Authority);
+        return hasScheme ? typed
+            : DomainPath.NodeOf(new UriBuilder(address) { Port = HasPort(typed) ? address.Port : NodeAddress.UsualPort }.Uri);
     }
 
     /// <summary>Port 80 is a port, too, when somebody types it.</summary>

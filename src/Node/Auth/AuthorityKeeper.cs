@@ -53,6 +53,11 @@ sealed class AuthorityKeeper(
 
     public ValueTask<Caller?> FindAsync(AccessToken token) => tokens.FindAsync(token);
 
+    public async Task<AccessCopy> CopyAsync() => own is { } authority
+        ? new(authority.Certificate, authority.Key,
+            [.. (await store.ReadGrantsAsync()).Select(grant => grant.Copies.Newest).OfType<GrantRecord>()])
+        : throw Refusal.Unavailable("this node does not have the pool's CA key yet.");
+
     public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)

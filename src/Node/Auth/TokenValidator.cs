@@ -34,8 +34,13 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
         {
             await LookAsync(grant, token.Number, hash);
         }
-        return grant.Known is { Role: { } role } known && Matches(known, hash) && !known.IsOver(clock.GetUtcNow()) ? new Caller(RoleOf(role), $"'{known.Name}'", HasToken: true) : null;
+        return CallerOf(grant.Known, token, clock.GetUtcNow());
     }
+
+    /// <returns>Null unless the grant is the token's, and is still valid.</returns>
+    public static Caller? CallerOf(GrantRecord? grant, AccessToken token, DateTimeOffset now) =>
+        grant is { Role: { } role } && Matches(grant, Convert.FromHexString(AccessToken.HashOf(token.Secret))) && !grant.IsOver(now)
+            ? new Caller(RoleOf(role), $"'{grant.Name}'", HasToken: true) : null;
 
     /// <summary>One after the other: whoever guesses gets little of what is read beside the leases, whatever numbers he tries.</summary>
     async Task LookAsync(Seen grant, int number, byte[] hash)

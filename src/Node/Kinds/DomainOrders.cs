@@ -9,6 +9,11 @@ sealed record NewDomain(
     bool OneHost, string? Homes, IReadOnlySet<string> Typed)
 {
     public bool IsQuickTakeover { get; init; }
+
+    /// <param name="watchdogSeconds">Null for the default of the kind.</param>
+    public static NewDomain Default(int ioSeconds, int? watchdogSeconds) => new(
+        Guid.NewGuid(), "", ioSeconds, watchdogSeconds ?? 60, "128M", Wipe: false, Wait: false, OneHost: false, Homes: null,
+        new HashSet<string>(watchdogSeconds is null ? [] : ["--watchdog-timeout"]));
 }
 
 /// <summary>The options of <c>spm domain adopt</c>.</summary>

@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.Node.Startup;
@@ -14,6 +13,8 @@ sealed record NodeServices(
 /// <summary>A domain as a node runs it: with leases and an election if it is shared, without them on local storage.</summary>
 interface IDomainRuntime : IAsyncDisposable
 {
+    Guid Uuid { get; }
+
     INodeService Service { get; }
 
     /// <summary>Loops that run until <see cref="RunAsync"/> has returned.</summary>
@@ -23,8 +24,8 @@ interface IDomainRuntime : IAsyncDisposable
     PoolPeers? Peers => null;
 
     /// <summary>Called once the API responds.</summary>
-    /// <param name="listening">The API's socket.</param>
-    void Announce(EndPoint listening);
+    /// <param name="listening">An address at which the node reaches its own API.</param>
+    void Announce(string listening);
 
     /// <param name="ready">Called when volumes can be activated.</param>
     Task RunAsync(Action ready, CancellationToken stop);

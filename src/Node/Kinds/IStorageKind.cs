@@ -18,6 +18,12 @@ interface IStorageKind
     /// <exception cref="Refusal">The address or an option does not suit this kind, or the storage is in use.</exception>
     Task<DomainReply> CreateAsync(DomainAddress address, NewDomain wanted);
 
+    /// <summary>Plans the changes to this host. Writes nothing.</summary>
+    /// <param name="given">The location; for a new domain, null chooses one if the kind can.</param>
+    /// <param name="isNew">The domain has yet to be created.</param>
+    Task<HostPreparation> PrepareHostAsync(string? given, int? sectorSize, bool isNew) => Task.FromResult(new HostPreparation(
+        given!.Contains(':') && !Path.Exists(given) ? given : Path.TrimEndingDirectorySeparator(Path.GetFullPath(given))));
+
     /// <summary>Completes an interrupted <c>spm domain remove</c>, after which <see cref="Find"/> may no longer see a domain.</summary>
     /// <returns>False if there was none at this address.</returns>
     Task<bool> FinishRemovalAsync(DomainAddress address) => Task.FromResult(false);

@@ -19,7 +19,8 @@ sealed record NodeParts(
     NodeOptions Options, Membership Membership, HostHealth Health, PeerMessages Peers, NodeMetrics Metrics, HistoryQueue History, string Sockets, SocketGroup? GuestGroup,
     Func<LeaderRoute> Leader, ILogger Log)
 {
-    public DiskLinks Links { get; } = new(SocketPlace.OfDisks(Sockets), Path.Combine(Path.GetFullPath(Options.State), "disks"));
+    public DiskLinks Links { get; } =
+        new(SocketPlace.OfDisks(Sockets, Options.State), Path.Combine(Path.GetFullPath(Options.State), "disks"));
 
     public static SocketGroup? PrepareSockets(NodeOptions options, string directory)
     {

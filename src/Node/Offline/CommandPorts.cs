@@ -21,7 +21,7 @@ static class CommandPorts
     });
 
     /// <summary>Disks in and out of a pool through its nodes; the files are this host's.</summary>
-    public static IFileTransfer OpenRemoteTransfer(string url) => new RemoteTransfer(
+    public static RemoteTransfer OpenRemoteTransfer(string url) => new RemoteTransfer(
         url,
         (source, stop) => QemuTransfer.OpenAsync(new UnixVolumeServer(), Scratch.Value, source, ThisHost.BootClock, stop),
         async (raw, path, format, progress, stop) =>

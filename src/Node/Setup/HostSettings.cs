@@ -21,8 +21,8 @@ sealed record HostSettings(string Lun, string? Name, string Listen, string Watch
     {
         if (File.Exists(path))
         {
-            throw Refusal.Conflict($"this host is already set up: {path} exists. 'spm doctor' checks the setup. To start over, stop the "
-                + "node and remove that file.");
+            throw Refusal.Conflict($"this host is already set up: {path} exists. 'spm doctor' checks the setup, and "
+                + "'spm domain attach' adds another domain. To start over, stop the node and remove that file.");
         }
     }
 

@@ -9,16 +9,21 @@ static class NodeUnit
     const string Name = "spm-node.service";
 
     /// <summary>systemd runs here and knows it.</summary>
-    public static bool IsThere => Directory.Exists("/run/systemd/system") && Run("cat", Name).ExitCode == 0;
+    public static bool IsThere => Exists(Name);
+
+    public static bool Exists(string unit) => Directory.Exists("/run/systemd/system") && Run("cat", unit).ExitCode == 0;
 
     /// <summary>Starts it now and at every boot; returns when the node holds its host id.</summary>
     /// <exception cref="Refusal">It does not start.</exception>
-    public static void Start()
+    public static void Start(string unit = Name) => Control(unit, "enable", "--now");
+
+    /// <exception cref="Refusal">systemctl failed.</exception>
+    public static void Control(string unit, params string[] command)
     {
-        if (Run("enable", "--now", Name) is { ExitCode: not 0, Errors: var why })
+        if (Run([.. command, unit]) is { ExitCode: not 0, Errors: var why })
         {
-            throw Refusal.Unavailable($"the node failed to start: {why.Trim()} See 'journalctl -u spm-node' for the cause. Fix it, in the "
-                + "settings if necessary, then run 'systemctl restart spm-node'.");
+            throw Refusal.Unavailable($"'systemctl {string.Join(' ', command)} {unit}' failed: {why.Trim()} See 'journalctl -u {unit}' "
+                + "for the cause. Fix it, in the settings if necessary, then run that systemctl command again.");
         }
     }
 

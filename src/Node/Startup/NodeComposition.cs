@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
@@ -82,7 +81,7 @@ static class NodeComposition
         _ = instead?.Context;
         return new AuthorityKeeper(
             ground, options.State, () => node.Pool, keys.AskAsync,
-            () => [options.Name!, new Uri(address.Url).Host.Trim('[', ']'), "localhost", $"{IPAddress.Loopback}", $"{IPAddress.IPv6Loopback}", .. ThisHost.Names(), .. ThisHost.Addresses().Select(own => $"{own}")],
+            () => ThisHost.CertificateNames(options.Name!, address.Url),
             ThisHost.BootClock, log) { Instead = instead };
     }
 

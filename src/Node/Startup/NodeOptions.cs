@@ -9,6 +9,9 @@ sealed class NodeOptions
     /// <summary>The shared LUN.</summary>
     public string? Lun { get; set; }
 
+    [Description("if set, a domain with a different UUID is refused")]
+    public string? Uuid { get; set; }
+
     /// <summary>Where the domain's other devices are looked for, and which may be added to it: paths, directories, patterns.</summary>
     public string[] Devices { get; set; } = [];
 

@@ -1,4 +1,3 @@
-using System.Net;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Kinds;
@@ -23,6 +22,8 @@ sealed class SharedRuntime : IDomainRuntime
             ? new(members, new Forwarder(members, Service.Status), node.People, new OtherHosts(members, services.Options.InsecureListen))
             : null;
     }
+
+    public Guid Uuid => area.Uuid;
 
     public INodeService Service { get; }
 
@@ -49,7 +50,7 @@ sealed class SharedRuntime : IDomainRuntime
         return new SharedRuntime(area, parts, services);
     }
 
-    public void Announce(EndPoint listening)
+    public void Announce(string listening)
     {
         var address = services.Address.Value;
         services.Log.Say($"node '{services.Options.Name}' of domain {area.Uuid}, API at {address.Url}");
@@ -59,7 +60,7 @@ sealed class SharedRuntime : IDomainRuntime
         }
         if (services.Options.WarmUp)
         {
-            _ = Warmup.RunAsync($"http://{listening}");
+            _ = Warmup.RunAsync(listening);
             _ = TakeoverWarmup.RunAsync(ThisHost.BootClock, ThisHost.Choice, kind.WarmUpCommit);
         }
     }

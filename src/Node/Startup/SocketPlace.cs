@@ -7,6 +7,9 @@ namespace OvirtSpm.Node.Startup;
 /// <summary>Where a node has its sockets: those of its active volumes, and its own. It finds the same place after a restart, since guests come back there.</summary>
 static class SocketPlace
 {
+    /// <summary>Has the state directories of the domains that <c>spm domain attach</c> has set up.</summary>
+    public const string AttachedStates = NodeOptions.DefaultState + "/domains";
+
     const string Default = "/run/spm";
 
     /// <summary><c>/</c>, a uuid, <c>.sock</c> and <c>.new</c> follow.</summary>
@@ -23,21 +26,33 @@ static class SocketPlace
                 + $"{NbdServer.PathBytesMax - NameBytes - 37}: a socket path is limited to {NbdServer.PathBytesMax} bytes, and two UUIDs "
                 + "are appended. Choose a shorter path.");
         }
-        var usual = Path.Combine(options.State == NodeOptions.DefaultState ? Default : Path.Combine(options.State, "run"), $"{domain}");
+        var isPackaged = options.State == NodeOptions.DefaultState || IsAttached(options.State);
+        var usual = Path.Combine(isPackaged ? Default : Path.Combine(options.State, "run"), $"{domain}");
         return Fits(usual) ? usual : Path.Combine(Default, ShortNameOf(usual));
     }
 
     /// <summary>The directory of the disks' paths, beside that of the sockets.</summary>
-    public static string OfDisks(string sockets) => Path.GetFullPath(
+    /// <remarks>Each domain needs its own: a template can have the same UUID in several.</remarks>
+    public static string OfDisks(string sockets, string state) => IsAttached(state) ? Path.Combine(state, "disks") : Path.GetFullPath(
         Guid.TryParse(Path.GetFileName(sockets), out _) ? Path.Combine(Path.GetDirectoryName(sockets)!, "disks") : $"{sockets}.disks");
 
     /// <summary>Where the API answers this host's own programs. By the state directory alone, which no other node has.</summary>
-    public static string OfApi(string state)
+    public static string OfApi(string state) => Named("api.sock", state);
+
+    /// <summary>Where the host's gateway reaches the node.</summary>
+    public static string OfGateway(string state) => Named("gateway.sock", state);
+
+    static string Named(string name, string state)
     {
-        const string Name = "api.sock";
-        var usual = Path.Combine(state == NodeOptions.DefaultState ? Default : Path.Combine(state, "run"), Name);
-        return Encoding.UTF8.GetByteCount(usual + ".new") <= NbdServer.PathBytesMax ? usual : Path.Combine(Default, $"{ShortNameOf(usual)}.{Name}");
+        var usual = Path.Combine(
+            state == NodeOptions.DefaultState ? Default
+            : IsAttached(state) ? Path.Combine(Default, "domains", Path.GetFileName(state)) : Path.Combine(state, "run"),
+            name);
+        return Encoding.UTF8.GetByteCount(usual + ".new") <= NbdServer.PathBytesMax
+            ? usual : Path.Combine(Default, $"{ShortNameOf(usual)}.{name}");
     }
+
+    static bool IsAttached(string state) => Path.GetDirectoryName(state) == AttachedStates;
 
     static bool Fits(string directory) => Encoding.UTF8.GetByteCount(directory) + NameBytes <= NbdServer.PathBytesMax;
 

@@ -39,6 +39,13 @@ static class ThisHost
         return domains.Select(domain => $"{name}.{domain.Trim('.')}").Prepend(name);
     }
 
+    /// <summary>The names and addresses for which this host's certificate is valid.</summary>
+    public static IReadOnlyCollection<string> CertificateNames(string name, string url) =>
+    [
+        name, new Uri(url).Host.Trim('[', ']'), "localhost", $"{IPAddress.Loopback}", $"{IPAddress.IPv6Loopback}", .. Names(),
+        .. Addresses().Select(own => $"{own}"),
+    ];
+
     /// <summary>The version of this program.</summary>
     public static string Build => Revision.Split('+')[0];
 

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Setup;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -17,6 +19,7 @@ static class DomainVerbs
     {
         DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"), Info(), SpaceVerb.Create(),
         GuardVerb.Create(), Check(), GarbageVerb.Create(), TrimVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
+        DomainList.Create(), AttachVerb.Create(), DetachVerb.Create(), DrainVerb.Create(),
     };
 
     static Command AddDevice()

@@ -23,7 +23,7 @@ static class LibvirtSetup
     static readonly string[] Daemons = ["libvirtd", "virtqemud"];
 
     /// <param name="directory">Of the disks' paths.</param>
-    public static async Task RunAsync(string directory, TextWriter output)
+    public static async Task RunAsync(string pool, string directory, TextWriter output)
     {
         if (!HasHook)
         {
@@ -46,7 +46,7 @@ static class LibvirtSetup
         {
             await HostTool.RunAsync("apparmor", "apparmor_parser", "--replace", Helper);
         }
-        await DefinePoolAsync(directory);
+        await DefinePoolAsync(pool, directory);
         // libvirt looks for hooks when it starts or reloads.
         foreach (var daemon in Daemons.Where(daemon => File.Exists($"/run/{daemon}.pid")))
         {
@@ -56,7 +56,7 @@ static class LibvirtSetup
                 _ = Native.kill(pid, SIGHUP);
             }
         }
-        await output.WriteLineAsync($"libvirt's storage pool '{DomainDisks.LibvirtPool}' lists the disks in {directory}");
+        await output.WriteLineAsync($"libvirt's storage pool '{pool}' lists the disks in {directory}");
     }
 
     /// <returns>Nothing on a host without libvirt.</returns>
@@ -119,23 +119,22 @@ static class LibvirtSetup
         await output.WriteLineAsync($"installed {path}");
     }
 
-    static async Task DefinePoolAsync(string directory)
+    static async Task DefinePoolAsync(string pool, string directory)
     {
-        const string Pool = DomainDisks.LibvirtPool;
         static Task<string> VirshAsync(params string[] words) =>
             HostTool.RunAsync("libvirt-clients", "virsh", ["--connect", "qemu:///system", .. words]);
         async Task<bool> ListedAsync(params string[] filter) => (await VirshAsync(["pool-list", "--name", .. filter]))
-            .Split('\n', StringSplitOptions.TrimEntries).Contains(Pool);
+            .Split('\n', StringSplitOptions.TrimEntries).Contains(pool);
         if (!await ListedAsync("--all"))
         {
-            await VirshAsync("pool-define-as", Pool, "dir", "--target", directory);
+            await VirshAsync("pool-define-as", pool, "dir", "--target", directory);
         }
-        else if ((string?)XElement.Parse(await VirshAsync("pool-dumpxml", Pool)).Element("target")?.Element("path") is var path
+        else if ((string?)XElement.Parse(await VirshAsync("pool-dumpxml", pool)).Element("target")?.Element("path") is var path
             && path != directory)
         {
-            throw Refusal.Conflict($"libvirt already has a storage pool '{Pool}', at {path}. Rename or remove it, and repeat the command.");
+            throw Refusal.Conflict($"libvirt already has a storage pool '{pool}', at {path}. Rename or remove it, and repeat the command.");
         }
-        await VirshAsync("pool-autostart", Pool);
-        await VirshAsync(await ListedAsync() ? "pool-refresh" : "pool-start", Pool);
+        await VirshAsync("pool-autostart", pool);
+        await VirshAsync(await ListedAsync() ? "pool-refresh" : "pool-start", pool);
     }
 }

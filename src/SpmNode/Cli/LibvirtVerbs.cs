@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -26,7 +27,8 @@ static class LibvirtVerbs
         command.SetAction(async parsed =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url);
-            await LibvirtSetup.RunAsync((await node.PublishPathsAsync()).Directory, Console.Out);
+            var suffix = DomainRoute.Current?.Chosen is { Name: not HostDomains.First and var name } ? $"-{name}" : "";
+            await LibvirtSetup.RunAsync(DomainDisks.LibvirtPool + suffix, (await node.PublishPathsAsync()).Directory, Console.Out);
         });
         return command;
     }
@@ -46,13 +48,27 @@ static class LibvirtVerbs
             var xml = await Console.In.ReadToEndAsync(stop);
             if (operation is "migrate" or "prepare" or "release")
             {
-                await CallAsync(parsed, operation, DomainXml.Parse(xml), stop);
+                var (domain, host) = (DomainXml.Parse(xml), HostDomains.Read());
+                var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
+                // Only the nodes of its own disks: a domain that hangs must not delay other guests.
+                await (host.HasGateway && parsed.GetValue(url) is null
+                    ? Task.WhenAll(layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
+                        .Select(own => CallAsync(parsed, operation, domain, own, own.Key, stop)))
+                    : CallAsync(parsed, operation, domain, layers, null, stop));
             }
         });
         return command;
     }
 
-    static async Task CallAsync(ParseResult parsed, string operation, DomainXml domain, CancellationToken stop)
+    static HostDomain OwnerOf(DomainLayer layer, HostDomains host) => host.All.FirstOrDefault(domain =>
+        domain.Name != HostDomains.First && (layer.Path.StartsWith($"{domain.Options.State}/", StringComparison.Ordinal)
+            || domain.Options.Uuid is { } uuid
+            && layer.Path.Replace("--", "-", StringComparison.Ordinal).Contains(uuid, StringComparison.Ordinal)))
+        ?? host.Find(HostDomains.First) ?? host.Home;
+
+    /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
+    static async Task CallAsync(
+        ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, CancellationToken stop)
     {
         // Only what the node reads: the rest may be large, and may contain passwords.
         var request = new LibvirtHookRequest(operation, new XElement(
@@ -60,12 +76,13 @@ static class LibvirtVerbs
             domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
                 new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
             new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting));
-        var isNeeded = operation != "release" && domain.Disks.SelectMany(disk => disk.Layers).Any(NeedsNode);
+        var isNeeded = operation != "release" && layers.Any(NeedsNode);
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay(began), stop))
         {
             try
             {
-                await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(operation == "release" ? 30 : 120));
+                await using var node = TokenClient.OfUser(
+                    owner?.Url ?? CommonOptions.UrlOf(parsed, url), TimeSpan.FromSeconds(operation == "release" ? 30 : 120));
                 await node.HookAsync(request);
                 return;
             }
@@ -82,7 +99,7 @@ static class LibvirtVerbs
                     : waited > JoinPatience)
                 {
                     throw !isDown ? later : Refusal.Unavailable($"the disks of domain '{domain.Name}' need this host's node, which does "
-                        + $"not respond ({later.Silence}). Start it with 'systemctl start spm-node'.");
+                        + $"not respond ({later.Silence}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'.");
                 }
             }
         }
@@ -93,5 +110,6 @@ static class LibvirtVerbs
 
     /// <summary>Only these paths are certainly the node's. A domain with other disks must not wait for it.</summary>
     static bool NeedsNode(DomainLayer layer) => layer.Path.StartsWith("/run/spm/", StringComparison.Ordinal)
+        || layer.Path.StartsWith($"{SocketPlace.AttachedStates}/", StringComparison.Ordinal)
         || layer.Type == "volume" && layer.Path.StartsWith($"{DomainDisks.LibvirtPool}/", StringComparison.Ordinal);
 }

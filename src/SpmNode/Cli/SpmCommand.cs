@@ -1,6 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Runtime.InteropServices;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Gateway;
+using OvirtSpm.SpmNode.Setup;
 using OvirtSpm.Tools.Commands;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -11,8 +14,8 @@ public static class SpmCommand
 {
     static readonly OrderedDictionary<string, Func<Command>> groups = new()
     {
-        ["init"] = () => StorageKinds.Command("init"),
-        ["join"] = () => StorageKinds.Command("join"),
+        ["init"] = InitVerbs.Init,
+        ["join"] = InitVerbs.Join,
         ["doctor"] = DoctorVerb.Create,
         ["domain"] = DomainVerbs.Create,
         ["disk"] = DiskVerbs.Create,
@@ -26,6 +29,7 @@ public static class SpmCommand
         ["events"] = EventsVerb.Create,
         ["task"] = TaskVerbs.Create,
         ["node"] = NodeCommands.CreateNode,
+        ["gateway"] = GatewayHost.Create,
         ["status"] = NodeCommands.CreateStatus,
         ["host"] = HostCommands.Create,
         ["access"] = AccessVerbs.Create,
@@ -45,7 +49,7 @@ public static class SpmCommand
         {
             if (name == first || !groups.ContainsKey(first))
             {
-                root.Add(groups[name]());
+                root.Add(DomainRouter.WithDomainOption(groups[name]()));
             }
         }
         return root;
@@ -72,8 +76,9 @@ public static class SpmCommand
         {
             return exitCode;
         }
-        return await Failures.GuardAsync(() =>
-            parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop));
+        var router = new DomainRouter(command =>
+            command.Parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop));
+        return await Failures.GuardAsync(() => router.RunAsync(new TypedCommand(parsed, arguments)));
     }
 
     /// <remarks>

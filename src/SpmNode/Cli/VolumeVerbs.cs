@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -243,12 +244,15 @@ static class VolumeVerbs
             {
                 await SourceFile.CheckAsync(adopted, isRaw: asked.Format == "raw", stop);
             }
+            var across = DomainRoute.Current is { Origin: { } here, Chosen: { } there }
+                ? new DomainPair(here.Url, there.Url, asJson, stop) : null;
             if (asked is { Parent: { } origin, Now: false })
             {
-                await TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop);
+                await (across?.ReplicateAsync(origin) ?? TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop));
             }
-            var made = await Named(asked.Request!, () => TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
-                asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
+            var made = await Named(asked.Request!, () => across is not null && asked.Source is not null ? across.CopyAsync(asked)
+                : TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
+                    asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
             if (parsed.GetValue(count) is { } all)
             {
                 // One is there: it says that the others will be possible, too.
@@ -331,7 +335,8 @@ static class VolumeVerbs
         catch (Refusal unsure) when (unsure.Code is RefusalCode.OutcomeUnknown or RefusalCode.Unavailable)
         {
             throw new Refusal(unsure.Code,
-                $"{unsure.Message} To retry safely, repeat the command with --request {id}; nothing is done twice.");
+                $"{unsure.Message} To retry safely, repeat the command with "
+                + $"{(DomainRoute.Current?.Chosen is { } domain ? $"--domain {domain.Name} " : "")}--request {id}; nothing is done twice.");
         }
     }
 

@@ -1,10 +1,14 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Gateway;
 
 namespace OvirtSpm.SpmNode.Composition;
 
@@ -47,15 +51,25 @@ static class NodeHost
         {
             return 0;
         }
+        var attached = HostDomains.Read().Of(options);
         var listener = new Lazy<Socket>(() => Listen(options.Listen));
         try
         {
-            var address = new Lazy<NodeAddress>(() => NodeAddress.Of(options.AdvertiseUrl, (IPEndPoint)listener.Value.LocalEndPoint!));
+            var address = new Lazy<NodeAddress>(() =>
+                attached?.SharedAddress ?? NodeAddress.Of(options.AdvertiseUrl, (IPEndPoint)listener.Value.LocalEndPoint!));
             var meter = new Meter(NodeMetrics.MeterName);
             using var page = new MetricsPage(meter);
             using var metrics = new NodeMetrics(meter);
             await using var domain = await find(options.Domain()).AttachAsync(new(options, address, metrics, page, taken, log), stop);
-            await ServeAsync(options, domain, listener.Value, address.Value.Url, service, log, stop);
+            if (options.Uuid is { } expected && $"{domain.Uuid}" is var found && found != expected)
+            {
+                throw Refusal.Conflict($"{options.Lun} holds domain {found}, but the settings are for {expected}. Connect the right "
+                    + "storage, or detach the domain and attach it again.");
+            }
+            using var gateway = attached is null ? null : ApiSocket.Open(SocketPlace.OfGateway(options.State), null, log)
+                ?? throw Refusal.Unavailable("the socket for this host's gateway cannot be created; the warning above has the cause.");
+            var port = attached?.SharedAddress is null ? listener.Value : null;
+            await ServeAsync(options, domain, port, gateway?.Listener, address.Value.Url, service, log, stop);
             return 0;
         }
         finally
@@ -65,13 +79,15 @@ static class NodeHost
     }
 
     static async Task ServeAsync(
-        NodeOptions options, IDomainRuntime domain, Socket listener, string url, ServiceStatus service, ILogger log, CancellationToken stop)
+        NodeOptions options, IDomainRuntime domain, Socket? listener, Socket? gateway, string url, ServiceStatus service, ILogger log,
+        CancellationToken stop)
     {
         using var life = new NodeLife(
             () =>
             {
                 WriteUrl(options.State, url, log);
-                domain.Announce(listener.LocalEndPoint!);
+                domain.Announce(
+                    listener is null ? LocalSocket.AddressOf(SocketPlace.OfApi(options.State)) : $"http://{listener.LocalEndPoint}");
             },
             ending => domain.RunAsync(service.Ready, ending),
             [.. domain.Background, ended => service.RunAsync(domain.Service, ended), StartupMemory.GiveBackAsync], ClientPatience);
@@ -80,7 +96,12 @@ static class NodeHost
         await using var app = ApiServer.Build(listener, domain.Service, life, new ApiDoors(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
-            NodeLog.OpenAudit(), peers?.Others));
+            NodeLog.OpenAudit(), peers?.Others) { Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath) });
+        if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
+        {
+            app.MapGet(AccessCopy.Route, Role.Admin, (HttpContext http) => Access.CallerOf(http) == NodeLinks.Gateway
+                ? authority.CopyAsync() : throw new Refusal(RefusalCode.Denied, "this route is only for the host's gateway."));
+        }
         using var stopping = app.Lifetime.ApplicationStopping.Register(service.Stopping);
         try
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Manual;
 
@@ -61,7 +62,20 @@ static class NameCompletion
         }
         Option<T> Own<T>(Option<T> common) => command.Options.OfType<Option<T>>().FirstOrDefault(one => one.Name == common.Name) ?? common;
         var target = CommonOptions.Target(parsed, Own(CommonOptions.Lun()), Own(CommonOptions.Url()));
-        await using var pool = StorageKinds.OpenPool(parsed, target, Own(CommonOptions.SectorSize()));
+        var (typed, host) = (new TypedCommand(parsed, []), HostDomains.Read());
+        var named = typed.Value("--domain") is { } name ? host.Find(name) : null;
+        if (host.HasGateway && typed.Url is null && (named is not null || target.Lun is null))
+        {
+            var answers = await DomainQuery.AskAsync(
+                named is null ? host.All : [named], (domain, _) => NamesAsync(parsed, kind, new NodeClient(domain.Url)), Timeout / 2);
+            return answers.SelectMany(answer => answer.Value ?? []);
+        }
+        return await NamesAsync(parsed, kind, StorageKinds.OpenPool(parsed, target, Own(CommonOptions.SectorSize())));
+    }
+
+    static async Task<IEnumerable<string>> NamesAsync(ParseResult parsed, Kind kind, IStoragePool opened)
+    {
+        await using var pool = opened;
         return kind switch
         {
             Kind.Host => pool is NodeClient node ? (await node.HostsAsync()).Select(host => host.Name) : [],

@@ -90,6 +90,20 @@ static class NodeSettings
         }
     }
 
+    /// <summary>The settings of another process: this one's environment does not count.</summary>
+    public static NodeOptions ReadFile(string file)
+    {
+        try
+        {
+            var settings = new ConfigurationBuilder().AddInMemoryCollection(SettingsFile.Read(file, optional: false, _ => { })).Build();
+            return Checked(settings.Get<NodeOptions>() ?? new());
+        }
+        catch (Exception bad) when (bad is IOException or UnauthorizedAccessException or FormatException or InvalidOperationException)
+        {
+            throw Refusal.Invalid($"{file} cannot be read: {bad.Message}");
+        }
+    }
+
     /// <summary><c>SPM__DOMAIN</c> is <c>SPM__LUN</c>.</summary>
     static Dictionary<string, string?> OtherNames()
     {
@@ -129,7 +143,7 @@ static class NodeSettings
         return given.Where(pair => pair.Value is not null).ToDictionary();
     }
 
-    static NodeOptions Checked(NodeOptions options)
+    public static NodeOptions Checked(NodeOptions options)
     {
         Normalize(options);
         if (string.IsNullOrEmpty(options.Lun))
@@ -215,5 +229,6 @@ static class NodeSettings
         options.Sleep = options.Sleep is null ? null : Keyword(options.Sleep);
         options.Watchdog = options.Watchdog.Contains('/') ? options.Watchdog.Trim() : Keyword(options.Watchdog);
         options.Listen = options.Listen.Trim();
+        options.Uuid = options.Uuid is null ? null : Keyword(options.Uuid);
     }
 }

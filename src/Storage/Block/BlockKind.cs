@@ -3,6 +3,7 @@ using OvirtSpm.Node.Kinds;
 using OvirtSpm.Storage.Block.Commands;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Setup;
 using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.Block;
@@ -17,10 +18,11 @@ sealed class BlockKind : IStorageKind
     /// <summary>Accepts every address, also that of a device that is not connected yet.</summary>
     public DomainPlace Find(DomainAddress address) => new LunPlace(address);
 
+    public Task<HostPreparation> PrepareHostAsync(string? given, int? sectorSize, bool isNew) =>
+        LunPreparation.PlanAsync(given, sectorSize, isNew);
+
     public Command? CreateCommand(string name) => name switch
     {
-        "init" => InitVerbs.Init(),
-        "join" => InitVerbs.Join(),
         "metadata" => MetadataVerbs.Create(),
         "domain resize-device" => ResizeDeviceVerb.Create(),
         "host setup" => HostSetupVerb.Create(),

@@ -22,7 +22,8 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
 
     string SerialFile => $"{folder}/{Name}/serial";
 
-    public async Task StartAsync(int hostId)
+    /// <param name="next">The location of a second storage domain.</param>
+    public async Task StartAsync(int hostId, string? next = null)
     {
         // The capability cache is shared, because probing QEMU is most of libvirtd's start.
         await DoAsync($$"""
@@ -43,8 +44,14 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
             printf '%s\n' '192.0.2.1 hosta' '192.0.2.2 hostb' >>/etc/hosts
             echo '{"lun":"{{domain}}","hostId":{{hostId}},"listen":"{{address}}:7400","sleep":"none","warmUp":false}' >/etc/spm/node.json
             """);
+        var domains = new DomainHost(machine, folder);
+        if (next is not null)
+        {
+            await DoAsync($"spm domain attach next --domain {next} --yes");
+            await domains.StartAsync("gateway", "next");
+        }
         await Task.WhenAll(StartNodeAsync(), StartLibvirtAsync());
-        await JoinedAsync();
+        await (next is null ? JoinedAsync() : domains.ReadyAsync(address));
         await DoAsync("spm libvirt setup");
     }
 
@@ -68,7 +75,7 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
         $"pid={Pid(program)}; kill -{signal} $pid; while [ -e /proc/$pid ]; do sleep 0.02; done");
 
     public Task<CliResult> TypeAsync(string line) =>
-        machine.TypeAsync($"export LIBVIRT_DEFAULT_URI=qemu:///system; unset http_proxy; {line}");
+        machine.TypeAsync($"{DomainHost.Patient} LIBVIRT_DEFAULT_URI=qemu:///system; unset http_proxy; {line}");
 
     public async Task<string> DoAsync(string line) => (await TypeAsync($"set -e\n{line}")).Succeeded().Output.Trim();
 

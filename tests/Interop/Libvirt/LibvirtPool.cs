@@ -7,7 +7,7 @@ using OvirtSpm.Interop.Nodes;
 namespace OvirtSpm.Interop.Libvirt;
 
 /// <summary>Two hosts with libvirt, and the domain <c>vm</c>, which writes and verifies the disk <c>db</c> all the time.</summary>
-sealed class LibvirtPool(string kind) : IAsyncDisposable
+sealed class LibvirtPool(string kind, string? second) : IAsyncDisposable
 {
     readonly string folder = Directory.CreateDirectory($"/var/tmp/spm-libvirt-{Guid.NewGuid():N}").FullName;
     readonly List<SimulatedMachine> machines = [];
@@ -23,13 +23,14 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
     public int Writes => (A.Serial + B.Serial).Count(said => said == '.') + uncounted;
 
     /// <param name="kind"><c>block</c>: a file as the LUN, served over NBD. <c>file</c>: a directory.</param>
-    public static async Task<LibvirtPool> StartAsync(string kind)
+    /// <param name="second">The kind of a further storage domain, <c>next</c>.</param>
+    public static async Task<LibvirtPool> StartAsync(string kind, string? second = null)
     {
         foreach (var tool in new[] { "libvirtd", "virsh", "virt-install", "qemu-system-x86_64", "curl" })
         {
             Assert.SkipUnless(CliTool.Exists(tool), $"{tool} is not installed");
         }
-        var pool = new LibvirtPool(kind);
+        var pool = new LibvirtPool(kind, second);
         try
         {
             await pool.StartAsync();
@@ -54,7 +55,7 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
     /// <param name="prepare">Commands for the new disk.</param>
     public Task CreateGuestAsync(string prepare = "") =>
         A.DoAsync($"""
-            spm volume create --size 224M --alias db
+            spm volume create --size 224M --alias db {(second is null ? "" : "--domain main")}
             {prepare}
             install="virt-install --name vm --memory 32 --osinfo generic --virt-type qemu --machine pc --import --noautoconsole
                 --nonetworks --graphics none --controller usb,model=none --serial file,path=/run/guest/serial
@@ -70,7 +71,7 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
 
     /// <remarks>libvirt takes a local directory for unshared storage.</remarks>
     public string Migrate(LibvirtHost to, string options = "") =>
-        $"virsh migrate --live {(kind == "file" ? "--unsafe" : "")} {options} vm {to.Uri} tcp://{to.Address}";
+        $"virsh migrate --live {(kind == "file" || second == "file" ? "--unsafe" : "")} {options} vm {to.Uri} tcp://{to.Address}";
 
     /// <summary>Waits for further writes on the host. The guest has never read wrong data or seen an error.</summary>
     public async Task WritesOnAsync(LibvirtHost host, int more = 20)
@@ -98,7 +99,12 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
     public async Task VerifyAsync()
     {
         await ActiveOnlyOnAsync(null);
-        var found = await WritesInAsync("db");
+        await VerifyWritesAsync("db");
+    }
+
+    public async Task VerifyWritesAsync(string volume)
+    {
+        var found = await WritesInAsync(volume);
         Assert.InRange(found, Writes, Writes + 1);
         uncounted += found - Writes;
         await File.WriteAllBytesAsync($"{folder}/boot", VerifyingGuest.BootDisk(found, 1));
@@ -122,6 +128,11 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
         && !Array.Exists(["ethtool", "/dev/kvm", "/dev/mem", "dmi/id", "system bus", "dnsmasq", "cgroup", " info : ", "mapper/control"],
             line.Contains);
 
+    Task CreateAsync(string type, string domain) => A.DoAsync(
+        (type == "file" ? $"mkdir {domain}; spm domain create --kind file"
+            : $"truncate -s 12G {domain}; spm domain create --extent-size 4M")
+        + $" --domain {domain} --io-timeout 2 --watchdog-timeout 0");
+
     async Task StartAsync()
     {
         machines.Add(await SimulatedMachine.StartAsync("hosta", folder));
@@ -129,10 +140,9 @@ sealed class LibvirtPool(string kind) : IAsyncDisposable
         await SimulatedMachine.ConnectAsync(machines[0], "192.0.2.1", machines[1], "192.0.2.2");
         var domain = $"{folder}/pool";
         (A, B) = (new(machines[0], "192.0.2.1", folder, domain), new(machines[1], "192.0.2.2", folder, domain));
-        await A.DoAsync((kind == "file" ? $"mkdir {domain}; spm domain create --kind file"
-            : $"truncate -s 12G {domain}; spm domain create --extent-size 4M")
-            + $" --domain {domain} --io-timeout 2 --watchdog-timeout 0");
-        await Task.WhenAll(A.StartAsync(1), B.StartAsync(2));
+        var next = second is null ? null : $"{folder}/next";
+        await Task.WhenAll(CreateAsync(kind, domain), next is null ? Task.CompletedTask : CreateAsync(second!, next));
+        await Task.WhenAll(A.StartAsync(1, next), B.StartAsync(2, next));
         await NodeCluster.WaitAsync("both hosts know the SPM and each other", async () =>
             (await A.GetAsync<StatusReply>("status")).LeaderId is not null && (await B.GetAsync<StatusReply>("status")).LeaderId is not null
             && (await A.GetAsync<HostReply[]>("hosts")).Concat(await B.GetAsync<HostReply[]>("hosts")).Count(host =>

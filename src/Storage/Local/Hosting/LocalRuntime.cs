@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
@@ -20,9 +19,11 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
 {
     readonly LocalNode node = Compose(services.Options, store, services.Address.Value, services.Metrics, services.Page, services.Log);
 
+    public Guid Uuid => store.Uuid;
+
     public INodeService Service => node;
 
-    public void Announce(EndPoint listening)
+    public void Announce(string listening)
     {
         if (Environment.GetEnvironmentVariable("SPM_SANDBOXED") == "1")
         {

@@ -1,31 +1,30 @@
-using OvirtSpm.Api.Client;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Setup;
-using OvirtSpm.Node.Startup;
-using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.SpmNode.Composition;
 
-namespace OvirtSpm.Storage.Block.Setup;
+namespace OvirtSpm.SpmNode.Setup;
 
 /// <summary>What a person may choose; what he leaves out is found.</summary>
 /// <param name="Lun">Null only for the first host.</param>
 /// <param name="Address">At which other hosts find this one, with a port or without.</param>
 /// <param name="Config">Where the settings go.</param>
 sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
-    int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 60, bool IsQuickTakeover = false);
+    int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, bool IsQuickTakeover = false);
 
 /// <summary>Everything that makes this machine a host of a pool, first as words, then as deeds.</summary>
-/// <param name="Lun">As this host opens it.</param>
-/// <param name="Domain">Null: it is made.</param>
-/// <param name="Lvm">Null where no lvm2 could open the LUN.</param>
-sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domain, HostSettings Settings, string Watchdog, HostPlan? Lvm, bool HasUnit)
+/// <param name="IsNew">The domain has yet to be created.</param>
+sealed record SetupPlan(
+    SetupChoice Choice, HostPreparation Host, string Pool, bool IsNew, HostSettings Settings, string Watchdog, bool HasUnit)
 {
     public IReadOnlyList<string[]> Rows =>
     [
         ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName],
         ["address", $"{Settings.Listen}; other hosts reach this one there"], ["watchdog", Watchdog],
         .. Choice.IsQuickTakeover ? (string[][])[["takeover", "quick: a silent SPM is deposed within seconds"]] : [],
-        .. Lvm is HostPlan.Change change ? (string[][])[["lvm2",
-            $"{change.Added.Count} lines in /etc/lvm/lvmlocal.conf hide the LUN from this host's lvm2"]] : [],
+        .. Host.Plan,
         ["settings", Choice.Config],
         ["service", HasUnit ? "spm-node starts now and at every boot" : $"none for these settings: start the node with '{Start}'"],
     ];
@@ -37,22 +36,30 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
     public static async Task<SetupPlan> FirstAsync(SetupChoice choice)
     {
         HostSettings.RefuseSecond(choice.Config);
-        var lun = choice.Lun is { } given ? await LunCandidates.LookAsync(given, choice.SectorSize) : await new LunCandidates().ChooseAsync();
-        if (lun.Holds is { } there)
+        var kind = StorageKinds.Named(null, choice.Lun);
+        if (Directory.Exists(choice.Lun) && choice.IsQuickTakeover)
         {
-            throw Refusal.Conflict($"{lun.Path} is not empty: {there}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "
-                + $"{lun.Path}' adds this host to it. To overwrite its content, run 'spm domain create --wipe' and then 'spm join'.");
+            throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
         }
-        return await OfAsync(choice, lun.Path, [lun.Path], $"new, on {lun.Path}, {SizeText.Format(lun.SizeBytes)}",
-            null, () => Task.FromResult(OwnAddress.Choose()));
+        RefuseExisting(choice.Lun, $"'spm join --domain {choice.Lun}' adds this host to it");
+        var host = await kind.PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: true);
+        return await OfAsync(choice, host, $"new, on {host.Location}", isNew: true, () => Task.FromResult(OwnAddress.Choose()));
+    }
+
+    /// <summary>A directory can hold several domains, but then its path no longer identifies one.</summary>
+    public static void RefuseExisting(string? directory, string advice)
+    {
+        if (Directory.Exists(directory) && NodeHost.WhyMissing(() => StorageKinds.Find(directory)) is null)
+        {
+            throw Refusal.Conflict($"{directory} already holds a domain. Nothing was done. {advice}.");
+        }
     }
 
     /// <summary>For every other host: what it has to know stands on the LUN.</summary>
     public static async Task<SetupPlan> NextAsync(SetupChoice choice)
     {
         HostSettings.RefuseSecond(choice.Config);
-        using var lun = LunAccess.OpenLun(choice.Lun!, readOnly: true, choice.SectorSize);
-        var domain = await PoolDomain.OpenAsync(lun);
+        using var domain = await StorageKinds.Shared(choice.Lun!, choice.SectorSize).OpenControlAreaAsync(readOnly: true);
         var hosts = await LivingAsync(domain);
         var name = choice.Name ?? Environment.MachineName;
         var machine = MachineId.ReadOrRandom();
@@ -62,28 +69,25 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
             throw Refusal.Conflict(
                 $"another host of this pool, at {namesake.Url}, is already named '{name}'. Choose another name with --name.");
         }
-        var description = domain.Group.Name;
         var known = hosts.Count == 0 ? "no host is currently running"
             : $"with {string.Join(", ", hosts.Take(5).Select(host => host.Name))}"
                 + (hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "");
-        return await OfAsync(choice, choice.Lun!, [.. lun.DevicePaths], $"domain {description} on {choice.Lun}, {known}", domain.Uuid, () => AddressAsync(hosts));
+        var prepared = await StorageKinds.Named(null, choice.Lun).PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: false);
+        return await OfAsync(choice, prepared, $"domain {domain.Uuid} on {choice.Lun}, {known}", isNew: false, () => AddressAsync(hosts));
     }
 
     /// <summary>Each step is done or was done: after a failure the command can be repeated.</summary>
     public async Task DoAsync(Action<string> tell)
     {
-        if (Domain is null)
+        if (IsNew)
         {
-            using var lun = LunAccess.OpenLun(Lun, readOnly: false, Choice.SectorSize);
-            var options = new DomainOptions(Guid.NewGuid(), "", Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds);
-            var made = await LunAccess.Creator(lun).CreateAsync(options with { IsQuickTakeover = Choice.IsQuickTakeover });
-            tell($"created domain {made.Uuid}");
+            var made = await StorageKinds.Named(null, Host.Location).CreateAsync(
+                new DomainAddress(Host.Location, Choice.SectorSize),
+                NewDomain.Default(Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds)
+                    with { IsQuickTakeover = Choice.IsQuickTakeover });
+            tell($"created domain {made.Domain}");
         }
-        if (Lvm is HostPlan.Change change)
-        {
-            new LvmFolder("/").Write(change.Local, keep: true);
-            tell("configured lvm2 to ignore the LUN");
-        }
+        Host.Apply();
         Settings.Write(Choice.Config);
         tell($"wrote {Choice.Config}");
         if (HasUnit)
@@ -93,15 +97,17 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
         }
     }
 
-    static async Task<SetupPlan> OfAsync(SetupChoice choice, string lun, string[] devices, string pool, Guid? domain, Func<Task<System.Net.IPAddress>> address)
+    static async Task<SetupPlan> OfAsync(
+        SetupChoice choice, HostPreparation host, string pool, bool isNew, Func<Task<System.Net.IPAddress>> address)
     {
         if (HostRecord.NameProblem(choice.Name ?? Environment.MachineName) is { } problem)
         {
             throw Refusal.Invalid($"{problem}. Choose another --name.");
         }
-        var (watchdog, words) = choice.Watchdog is { } chosen ? (chosen, chosen) : HostWatchdog.Find();
-        var settings = new HostSettings(LunAccess.StableNameOf(lun), choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
-        return new SetupPlan(choice, lun, pool, domain, settings, words, await LvmAsync(devices, choice.SectorSize), choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
+        var (watchdog, words) = choice.Watchdog is { } chosen ? (chosen, chosen)
+            : host.NeedsWatchdog ? HostWatchdog.Find() : ("none", "not needed for a directory");
+        var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
+        return new SetupPlan(choice, host, pool, isNew, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
     }
 
     static bool IsHere(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there)
@@ -134,7 +140,7 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
     }
 
     /// <summary>By their records; one that was killed counts until somebody has proven that it is dead.</summary>
-    static async Task<IReadOnlyList<HostRecord>> LivingAsync(PoolDomain domain)
+    public static async Task<IReadOnlyList<HostRecord>> LivingAsync(IControlArea domain)
     {
         var records = await new HostRecordStore(domain).ReadAllAsync();
         return [.. (await HostWatch.HeldAsync(domain)).Where(holder => holder.IsBelieved)
@@ -142,8 +148,4 @@ sealed record SetupPlan(SetupChoice Choice, string Lun, string Pool, Guid? Domai
                 records[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable usable ? usable.Record : null)
             .OfType<HostRecord>().Where(record => record.Host < OfflineHostIds.First)];
     }
-
-    /// <summary>What lvm2 sees of a file it cannot activate.</summary>
-    static async Task<HostPlan?> LvmAsync(string[] luns, int? sectorSize) =>
-        luns.Select(LunAccess.PathOf).Where(DeviceOpening.IsBlockDevice).ToArray() is { Length: > 0 } devices ? await LvmLuns.PlanAsync(devices, sectorSize) : null;
 }

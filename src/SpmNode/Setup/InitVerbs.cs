@@ -1,10 +1,7 @@
 using System.CommandLine;
-using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Setup;
-using OvirtSpm.Storage.Block.Setup;
-using OvirtSpm.Terminal;
 
-namespace OvirtSpm.Storage.Block.Commands;
+namespace OvirtSpm.SpmNode.Setup;
 
 /// <summary><c>spm init</c> and <c>spm join</c>: from a machine to a host of a pool.</summary>
 static class InitVerbs
@@ -31,7 +28,7 @@ static class InitVerbs
     {
         var lun = new Option<string?>("--lun", "--domain")
         {
-            Description = "an empty LUN that every host will share; optional if there is only one",
+            Description = "an empty LUN or a directory that every host will share; optional if there is only one empty LUN",
         };
         var ioTimeout = new Option<int>("--io-timeout") { Description = "I/O timeout in seconds", DefaultValueFactory = _ => 10 };
         var watchdogTimeout = new Option<int>("--watchdog-timeout")
@@ -46,13 +43,14 @@ static class InitVerbs
         };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
             Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout),
-                WatchdogTimeoutSeconds = parsed.GetValue(watchdogTimeout), IsQuickTakeover = parsed.GetValue(takeover) == "quick" })));
+                WatchdogTimeoutSeconds = parsed.GetResult(watchdogTimeout) is { Implicit: false } ? parsed.GetValue(watchdogTimeout) : null,
+                IsQuickTakeover = parsed.GetValue(takeover) == "quick" })));
         return command;
     }
 
     public static Command Join()
     {
-        var lun = new Option<string>("--lun", "--domain") { Description = "the pool's LUN", Required = true };
+        var lun = new Option<string>("--lun", "--domain") { Description = "the pool's LUN or directory", Required = true };
         var command = new Command("join", "Add this machine to a pool as a host. Shows the plan and prompts for confirmation.")
             { lun, name, address, watchdog, config, sectorSize, yes, json };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun)))));
@@ -60,19 +58,8 @@ static class InitVerbs
     }
 
     static SetupChoice Choice(ParseResult parsed, string? lun) => new(
-        OnlyLun(lun), parsed.GetValue(sectorSize), parsed.GetValue(name), parsed.GetValue(address), parsed.GetValue(watchdog), Path.GetFullPath(parsed.GetValue(config)!));
-
-    /// <summary>What there is to set up on a host is about LUNs.</summary>
-    static string? OnlyLun(string? given)
-    {
-        if (given is not null)
-        {
-            DomainAddress.RefuseDirectory(given, "needs no host setup other than the node's settings. Set \"domain\" and \"listen\" in "
-                + $"{HostSettings.DefaultFile} on each host and start the service; "
-                + "run 'spm domain create --kind file' once to create the domain");
-        }
-        return given;
-    }
+        lun, parsed.GetValue(sectorSize), parsed.GetValue(name), parsed.GetValue(address), parsed.GetValue(watchdog),
+        Path.GetFullPath(parsed.GetValue(config)!));
 
     static async Task<int> RunAsync(ParseResult parsed, SetupPlan plan)
     {

@@ -1,0 +1,123 @@
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>Finds the domain that has what a command names, or the one for its new volume.</summary>
+sealed class DomainChoice(TypedCommand command, DomainRoute route)
+{
+    bool OnlyReads => command.Name is "volume info" or "volume check" or "volume measure" or "snapshot list" && !command.Has("--print");
+
+    public async Task<(TypedCommand Command, DomainRoute Route)> MakeAsync() =>
+        command.Name is "volume create" or "volume import" or "volume restore" ? await PlaceAsync()
+        : (command, route with { Chosen = route.Chosen ?? await FindAsync() ?? route.All[0] });
+
+    static string Names<T>(IEnumerable<Answer<DomainNode, T>> answers) =>
+        string.Join(" and ", answers.Select(one => $"'{one.Domain.Name}'"));
+
+    static bool IsSilent(Refusal? failure) => failure is { Code: not (RefusalCode.NotFound or RefusalCode.Unsupported) };
+
+    /// <summary>The name may exist in a domain that did not respond, too.</summary>
+    static void RefuseSilent<T>(IEnumerable<Answer<DomainNode, T>> answers, string what)
+    {
+        if (answers.FirstOrDefault(answer => IsSilent(answer.Failure)) is { Failure: { } why } silent)
+        {
+            throw new Refusal(why.Code, $"{what} cannot be looked up in domain '{silent.Domain.Name}': {why.Message} "
+                + "Nothing was changed. Specify the domain with --domain.");
+        }
+    }
+
+    async Task<DomainNode?> FindAsync()
+    {
+        if (command.Arguments("volume", "disk", "template") is [_, ..] volumes)
+        {
+            var found = await Task.WhenAll(volumes.Select(volume => VolumeAsync(volume, acceptsReplicas: OnlyReads)));
+            var domains = found.SelectMany(matches => matches.Take(1)).DistinctBy(match => match.Domain).ToList();
+            return domains.Count < 2 ? domains.FirstOrDefault()?.Domain
+                : throw Refusal.Invalid($"the disks are in the domains {Names(domains)}. Run the command once for each domain.");
+        }
+        if ((command.Value("--guest") ?? (command.Name == "guest forget" ? command.Arguments("name")[0] : null)) is { } guest)
+        {
+            var answers = await DomainQuery.AskAsync(route.All, async node =>
+                (await (await node.OnAsync(command.Value("--on"))).GuestsAsync()).FirstOrDefault(one => one.Name == guest));
+            RefuseSilent(answers, $"guest '{guest}'");
+            var watching = answers.Where(answer => answer.Value is not null).ToList();
+            return watching.Count < 2 ? watching.FirstOrDefault()?.Domain : throw Refusal.Invalid(
+                $"guest '{guest}' has disks in the domains {Names(watching)}. Run the command once for each, with --domain.");
+        }
+        if (command.Arguments("task") is [var task])
+        {
+            var answers = await DomainQuery.AskAsync(route.All, async node =>
+                await (await Cli.RunningGuest.AtAsync(node, task)).TaskAsync(task));
+            return answers.FirstOrDefault(answer => answer.Value is not null)?.Domain;
+        }
+        // A guest that is watched by the wrong node would get no space in time.
+        return command.Name is "guest watch" or "guest migrate" or "guest migrate-settle"
+            ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
+    }
+
+    /// <param name="acceptsReplicas">The copies of one template are interchangeable.</param>
+    async Task<List<Answer<DomainNode, VolumeReply>>> VolumeAsync(string reference, bool acceptsReplicas)
+    {
+        var answers = await DomainQuery.AskAsync(route.All, node => node.AskAsync(new GetVolumeRequest(reference)));
+        // As within a domain, an alias wins over a UUID prefix. The unfinished copy of a move is not the volume.
+        var matches = answers.Where(answer => answer.Value is not null)
+            .GroupBy(answer => (answer.Value!.State != "arriving", answer.Value.Alias == reference.Trim())).MaxBy(rank => rank.Key)
+            ?.ToList() ?? [];
+        if (matches is [] || !OnlyReads && !Guid.TryParse(reference, out _))
+        {
+            RefuseSilent(answers, $"'{reference}'");
+        }
+        var areReplicas = matches.TrueForAll(one => one.Value!.Role == "template" && one.Value.Volume == matches[0].Value!.Volume);
+        return matches.Count < 2 || acceptsReplicas && areReplicas ? matches : throw Refusal.Invalid(
+            $"'{reference}' exists in the domains {Names(matches)}. Nothing was changed. Specify one of them with --domain.");
+    }
+
+    async Task<(TypedCommand, DomainRoute)> PlaceAsync()
+    {
+        if (route.Chosen is null && command.Has("--request"))
+        {
+            throw Refusal.Invalid("a repeated request must go to the same domain as the first one. Specify it with --domain.");
+        }
+        var chosen = route.Chosen ?? await ExistingAsync();
+        var option = command.Has("--parent") ? "--parent" : "--from";
+        if (command.Name != "volume create" || command.Value(option) is not { } reference)
+        {
+            var isForHome = command.Has("--adopt") || command.Value("--format") == "tree";
+            return (command, route with { Chosen = chosen ?? (isForHome ? route.All[0] : await Placement.ChooseAsync(route.All, [])) });
+        }
+        if (chosen is not null && await HasAsync(chosen, reference)
+            || await VolumeAsync(reference, acceptsReplicas: true) is not [{ Value: { } volume, Domain: var origin }, ..] matches)
+        {
+            return (command, route with { Chosen = chosen ?? route.All[0] });
+        }
+        var holders = matches.ConvertAll(match => match.Domain);
+        var canCross = option == "--from" || volume.Role == "template";
+        chosen ??= canCross ? await Placement.ChooseAsync(route.All, holders) : origin;
+        if (holders.Contains(chosen))
+        {
+            return (command, route with { Chosen = chosen });
+        }
+        if (option == "--from" && command.Has("--count"))
+        {
+            throw Refusal.Unsupported("--count cannot copy from another domain. Copy the volume once, and use --count with that copy.");
+        }
+        return canCross ? (command.With(option, volume.Volume), route with { Chosen = chosen, Origin = origin }) : throw Refusal.Conflict(
+            $"'{reference}' is in domain '{origin.Name}', and only a template can be a parent in another one. Copy it with --from.");
+    }
+
+    static async Task<bool> HasAsync(DomainNode domain, string reference) =>
+        await DomainQuery.AskAsync([domain], node => node.AskAsync(new GetVolumeRequest(reference))) is [var answer]
+        && (IsSilent(answer.Failure) || answer.Value is { State: not "arriving" });
+
+    /// <summary>The domain that already has the UUID, or the unique alias, and so has to answer the request.</summary>
+    async Task<DomainNode?> ExistingAsync()
+    {
+        var alias = command.Has("--unique") ? command.Value("--alias") ?? command.Arguments("name").SingleOrDefault() : null;
+        foreach (var name in new[] { command.Value("--uuid"), alias }.OfType<string>())
+        {
+            if (await VolumeAsync(name, acceptsReplicas: true) is [var first, ..])
+            {
+                return first.Domain;
+            }
+        }
+        return null;
+    }
+}

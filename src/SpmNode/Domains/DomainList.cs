@@ -1,0 +1,91 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary><c>spm domain list</c>, which is also <c>spm status</c> on a host with several domains.</summary>
+static class DomainList
+{
+    public static Command Create()
+    {
+        var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
+        var command = new Command("list", "List the domains of a host, with their state and free space.") { url, json };
+        command.SetAction(async parsed =>
+        {
+            var rows = await ReadAsync(await RouteAsync(parsed, url), on: null);
+            if (parsed.GetValue(json))
+            {
+                Output.WriteJson(rows);
+            }
+            else
+            {
+                Print(rows);
+            }
+            return TellSilent(rows);
+        });
+        return command;
+    }
+
+    /// <summary>All domains of the host that a command names, even if it has only one.</summary>
+    public static async Task<DomainRoute> RouteAsync(ParseResult parsed, Option<string> url)
+    {
+        var (named, host) = (new TypedCommand(parsed, []).Url, HostDomains.Read());
+        return (named?.StartsWith("http", StringComparison.Ordinal) == true ? await DomainRoute.AtAsync(named)
+                : host.All is [] ? null : DomainRoute.Of(host))
+            ?? new([new DomainNode(HostDomains.First, CommonOptions.UrlOf(parsed, url))]);
+    }
+
+    public static async Task<int> PrintStatusAsync(DomainRoute route, string? on, bool asJson)
+    {
+        var rows = await ReadAsync(route, on);
+        if (asJson)
+        {
+            var reply = JsonSerializer.SerializeToNode(rows[0].Status, WireJson.Options) ?? new JsonObject();
+            reply["domains"] = JsonSerializer.SerializeToNode(rows, WireJson.Options);
+            Output.WriteJson(reply);
+            return TellSilent(rows);
+        }
+        Print(rows);
+        foreach (var same in rows.SelectMany(row => (row.Status?.Warnings ?? []).Select(text => (row.Name, Text: text)))
+            .GroupBy(warning => warning.Text, warning => warning.Name))
+        {
+            Console.Out.WriteLine(PlainText.Line($"warning ({string.Join(", ", same)}): {same.Key}"));
+        }
+        return TellSilent(rows);
+    }
+
+    /// <remarks>A node has its status in memory, so only reading the domain shows that its storage hangs.</remarks>
+    static async Task<List<Row>> ReadAsync(DomainRoute route, string? on)
+    {
+        var statuses = DomainQuery.AskAsync(route.All, async node => await (await node.OnAsync(on)).StatusAsync());
+        var domains = await DomainQuery.AskAsync(route.All, async node => await (await node.OnAsync(on)).AskAsync(new GetDomainRequest()));
+        return
+        [
+            .. domains.Zip(await statuses).Where(pair => on is null || pair.First.Failure?.Code != RefusalCode.NotFound).Select(pair =>
+            {
+                var ((node, domain, failure), status) = (pair.First, pair.Second.Value);
+                var error = node.Local?.Problem ?? failure?.Message ?? (status?.LeaseMarginSeconds > 0 ? null
+                    : "this host has no lease in it: its node is joining, or cannot write to the storage.");
+                return new Row(
+                    node.Name, node == route.All[0], error is null ? domain!.Space.State ?? "active" : "unavailable",
+                    domain?.Lun ?? node.Local?.Options.Lun, domain, status, error);
+            }).DefaultIfEmpty().Select(row => row ?? throw domains[0].Failure!),
+        ];
+    }
+
+    static void Print(List<Row> rows) => Output.WriteTable(
+        ["DOMAIN", "KIND", "STATE", "SIZE", "FREE", "SPM", "ACTIVE HERE", "LOCATION"],
+        rows.Select(row => new[]
+        {
+            row.Name, row.Domain?.Kind ?? "", row.State, Size(row.Domain?.Space.SizeBytes), Size(row.Domain?.Space.FreeBytes),
+            row.Status?.LeaderName ?? "", $"{row.Status?.Active.Count}", row.Location ?? "",
+        }));
+
+    static string Size(long? bytes) => bytes is { } known ? SizeText.Format(known) : "";
+
+    static int TellSilent(List<Row> rows) =>
+        rows.Max(row => row.Error is null ? 0 : Failures.Tell($"domain '{row.Name}': {row.Error}", nameof(RefusalCode.Unavailable)));
+
+    sealed record Row(string Name, bool Home, string State, string? Location, DomainReply? Domain, StatusReply? Status, string? Error);
+}

@@ -1,0 +1,87 @@
+using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Cli;
+
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>Moves and copies volumes from one domain to another, through their nodes.</summary>
+/// <param name="from">The address of a node of the source domain.</param>
+/// <param name="isQuiet">Show no progress.</param>
+sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken stop)
+{
+    static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(20);
+
+    /// <param name="needsSnapshots">As in <see cref="GuestWork.Move"/>.</param>
+    public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
+    {
+        var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
+        var moved = await RunningGuest.TryChangeAsync(from, work, isQuiet, stop) ?? await FetchAsync(new ArrivalRequest("", volume));
+        await (DomainRoute.Current is null ? Task.CompletedTask : RelinkAsync(moved));
+        return moved;
+    }
+
+    /// <summary>Copies a template under its own UUID, unless the target has it.</summary>
+    public Task<VolumeReply> ReplicateAsync(string template) => FetchAsync(new ReplicaRequest("", template));
+
+    public Task<VolumeReply> CopyAsync(CreateVolumeRequest request) => TerminalProgress.RunAsync("copying", isQuiet, async progress =>
+    {
+        await using var source = CommandPorts.OpenRemoteTransfer(from);
+        await using var target = CommandPorts.OpenRemoteTransfer(to);
+        return await source.CopyAsync(request, target, progress, stop);
+    });
+
+    /// <summary>Updates libvirt's definitions on all hosts of the target domain. The volume has moved even if that fails.</summary>
+    public async Task RelinkAsync(VolumeReply moved)
+    {
+        await using var target = TokenClient.OfUser(to);
+        await Task.WhenAll((await target.HostsAsync()).Where(host => host is { Kind: "node", Url.Length: > 0 }).Select(async host =>
+        {
+            try
+            {
+                await using var there = TokenClient.OfUser(to, HostTimeout);
+                await (await there.OnAsync($"{host.HostId}")).FollowMoveAsync(new MovedDiskRequest(moved.Volume));
+            }
+            catch (Refusal failed)
+            {
+                await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: if a libvirt guest on '{host.Name}' has the disk "
+                    + $"{moved.Alias ?? moved.Volume}, run 'spm guest attach' there: {failed.Message}"));
+            }
+        }));
+    }
+
+    Task<VolumeReply> FetchAsync(ArrivalRequest request) =>
+        TerminalProgress.RunAsync(request is ReplicaRequest ? "copying" : "moving", isQuiet, async progress =>
+        {
+            await using var source = TokenClient.OfUser(from);
+            await using var target = TokenClient.OfUser(to);
+            var (spm, id) = (DomainTransfer.SpmOf(await source.StatusAsync()), new RequestIds(0, Guid.NewGuid()).Next());
+            var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
+            return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
+        });
+
+    /// <summary>A live move needs the target domain's node on the guest's host, which need not be this one.</summary>
+    async Task<string> TargetAtGuestAsync(string volume)
+    {
+        if (DomainRoute.Current?.NameAt(to) is not { } name)
+        {
+            return to;
+        }
+        await using var source = TokenClient.OfUser(from);
+        int? writer;
+        try
+        {
+            writer = (await source.AskAsync(new ListSnapshotsRequest(volume))).Host;
+        }
+        catch (Refusal gone) when (gone.Code is RefusalCode.NotFound or RefusalCode.Unsupported)
+        {
+            // The move itself reports that, or completes an interrupted one.
+            return to;
+        }
+        if ((await source.HostsAsync()).FirstOrDefault(host => host.HostId == writer)?.Name is not { } hostName)
+        {
+            return to;
+        }
+        await using var target = TokenClient.OfUser(to);
+        return (await target.HostsAsync()).FirstOrDefault(host => host.Name == hostName && host.State != "free")?.Url
+            ?? throw Refusal.Conflict($"the disk is in use on '{hostName}', which has no node of domain '{name}'. Attach it there.");
+    }
+}

@@ -1,0 +1,46 @@
+using OvirtSpm.Api.Http;
+
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>A domain as a command reaches it.</summary>
+/// <param name="Local">Null if it is reached through a gateway.</param>
+sealed record DomainNode(string Name, string Url, HostDomain? Local = null);
+
+/// <summary>The domains among which a command has been routed.</summary>
+/// <param name="All">The home domain first.</param>
+sealed record DomainRoute(IReadOnlyList<DomainNode> All)
+{
+    static readonly AsyncLocal<DomainRoute?> current = new();
+
+    /// <summary>Null if the command talks to a host with one domain.</summary>
+    public static DomainRoute? Current { get => current.Value; set => current.Value = value; }
+
+    /// <summary>The domain that the command works on.</summary>
+    public DomainNode? Chosen { get; init; }
+
+    /// <summary>The domain of the volume that <c>--from</c> or <c>--parent</c> names, if it is another one.</summary>
+    public DomainNode? Origin { get; init; }
+
+    public static DomainRoute Of(HostDomains host) => new([.. host.All.Select(domain => new DomainNode(domain.Name, domain.Url, domain))]);
+
+    /// <returns>Null if there is no gateway at the address.</returns>
+    public static async Task<DomainRoute?> AtAsync(string url)
+    {
+        var gateway = new Uri(url).GetLeftPart(UriPartial.Authority);
+        await using var host = TokenClient.OfUser(gateway, NodeSocket.ReadyLimit);
+        try
+        {
+            return new([.. (await host.DomainsAsync()).Select(one => new DomainNode(one.Name, gateway + DomainPath.Prefix + one.Name))]);
+        }
+        catch (Refusal plain) when (plain.IsUnknownThere)
+        {
+            return null;
+        }
+    }
+
+    public DomainNode? Find(string name) => All.FirstOrDefault(domain => domain.Name == HostDomains.Normalize(name));
+
+    public DomainNode Get(string name) => Find(name) ?? throw HostDomains.Unknown(name, All.Select(domain => domain.Name));
+
+    public string? NameAt(string url) => All.FirstOrDefault(domain => domain.Url == url)?.Name;
+}

@@ -1,0 +1,89 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using OvirtSpm.Api.Http;
+using OvirtSpm.SpmNode.Settings;
+
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>The domains of this host, from its settings alone: storage may hang, so it is never touched here.</summary>
+/// <remarks><code>
+/// node.json            the domain 'main'
+/// domains/NAME.json    an attached domain; with one or more of these, the host has a gateway
+/// domains/home         the name of the home domain, once 'main' has been detached
+/// </code></remarks>
+sealed partial class HostDomains
+{
+    public const string First = "main";
+
+    readonly List<string> attached = Directory.Exists(Attached)
+        ? [.. Directory.GetFiles(Attached, "*.json").Select(file => Path.GetFileNameWithoutExtension(file)).Where(IsName).Order()] : [];
+
+    public static string Folder => Path.GetFullPath(Environment.GetEnvironmentVariable("SPM_CONFIG_DIR") is { Length: > 0 } given
+        ? given : Path.GetDirectoryName(NodeSettings.DefaultFile)!);
+
+    public static string Attached => Path.Combine(Folder, "domains");
+
+    public static string HomeFile => Path.Combine(Attached, "home");
+
+    public bool HasGateway => attached.Count > 0;
+
+    /// <summary>The home domain first.</summary>
+    public IReadOnlyList<HostDomain> All => field ??= Load();
+
+    public HostDomain Home => All is [var home, ..] ? home
+        : throw Refusal.NotFound("this host has no domain. 'spm init' creates a pool, and 'spm join' adds this host to one.");
+
+    public static HostDomains Read() => new();
+
+    public static bool IsName(string text) => Name().IsMatch(text) && !Guid.TryParse(text, out _);
+
+    public static string FileOf(string name) => name == First ? Path.Combine(Folder, "node.json") : Path.Combine(Attached, $"{name}.json");
+
+    public static string Normalize(string name) => name.Trim().ToLowerInvariant();
+
+    public static Refusal Unknown(string name, IEnumerable<string> known) =>
+        Refusal.NotFound($"no domain '{name}' is attached. The host has: {string.Join(", ", known)}.");
+
+    /// <param name="name">Or the UUID of an attached domain.</param>
+    public HostDomain? Find(string name) =>
+        All.FirstOrDefault(domain => domain.Name == Normalize(name) || domain.Options.Uuid == Normalize(name));
+
+    public HostDomain Get(string name) => Find(name) ?? throw Unknown(name, All.Select(domain => domain.Name));
+
+    /// <returns>The entry of a starting node; null unless it works with a gateway.</returns>
+    public HostDomain? Of(NodeOptions node) => HasGateway ? All.FirstOrDefault(domain => domain.Options.State == node.State) : null;
+
+    static HostDomain Load(string name)
+    {
+        try
+        {
+            return new HostDomain(name, FileOf(name), NodeSettings.ReadFile(FileOf(name)));
+        }
+        catch (Refusal damaged)
+        {
+            // One damaged file must not take the other domains down.
+            var state = name == First ? NodeOptions.DefaultState : Path.Combine(SocketPlace.AttachedStates, name);
+            return new HostDomain(name, FileOf(name), new NodeOptions { State = state, Listen = "" }, damaged.Message);
+        }
+    }
+
+    List<HostDomain> Load()
+    {
+        var home = File.Exists(HomeFile) ? Normalize(File.ReadAllText(HomeFile)) : First;
+        var all = attached.Union(File.Exists(FileOf(First)) ? [First] : []).OrderBy(name => name != home).Select(Load).ToList();
+        var port = HasGateway ? all.Find(domain => domain.Problem is null)?.Options.Listen : null;
+        return all.ConvertAll(domain => domain.Options.Listen == port ? domain with { SharedAddress = AddressOf(domain) } : domain);
+    }
+
+    /// <summary>The first domain keeps its address, so that hosts of earlier releases still reach it.</summary>
+    static NodeAddress? AddressOf(HostDomain domain)
+    {
+        var listen = IPEndPoint.Parse(domain.Options.Listen);
+        var host = NodeAddress.Of(domain.Options.AdvertiseUrl, listen);
+        return domain.Name == First ? host
+            : domain.Options.Uuid is { } uuid ? new NodeAddress($"{host.Url.TrimEnd('/')}{DomainPath.Prefix}{uuid}", listen) : null;
+    }
+
+    [GeneratedRegex(@"\A[a-z0-9][a-z0-9_-]{0,31}\z")]
+    private static partial Regex Name();
+}

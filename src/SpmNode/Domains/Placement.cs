@@ -1,0 +1,39 @@
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>What decides whether a domain gets a new disk.</summary>
+/// <param name="RoomBytes">Free space above the reserve.</param>
+/// <param name="Hosts">The names of the hosts whose node runs.</param>
+/// <param name="ExtentBytes">Null unless the domain is on LUNs.</param>
+sealed record Placement(
+    DomainNode Node, bool IsShared, bool IsOpen, long RoomBytes, int FreeSlots, IReadOnlySet<string> Hosts, long? ExtentBytes = null)
+{
+    public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(IEnumerable<DomainNode> domains) =>
+        DomainQuery.AskAsync(domains, async (domain, _) =>
+        {
+            await using var node = TokenClient.OfUser(domain.Url);
+            var (asking, hosts, status) = (node.AskAsync(new GetDomainRequest()), node.HostsAsync(), node.StatusAsync());
+            var found = await asking;
+            return (await status).LeaseMarginSeconds <= 0 ? throw Refusal.Unavailable("this host has no lease in it.") : new Placement(
+                domain, !LocalDomain.Is(found.Kind), found.Space.State != "closed", found.Space.FreeBytes - found.Space.ReserveBytes,
+                found.FreeSlots ?? int.MaxValue,
+                (await hosts).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet(),
+                found.Kind == "block" ? found.ExtentSizeBytes : null);
+        });
+
+    /// <param name="preferred">The domains that have the new volume's parent or source.</param>
+    public static async Task<DomainNode> ChooseAsync(IReadOnlyList<DomainNode> domains, IReadOnlyList<DomainNode> preferred)
+    {
+        var answers = await SurveyAsync(domains);
+        var chosen = Choose(answers.Select(answer => answer.Value).OfType<Placement>(), preferred)?.Node ?? throw new Refusal(
+            answers.Any(answer => answer.Failure is not null) ? RefusalCode.Unavailable : RefusalCode.NoSpace,
+            "no shared domain can take a new disk: each is closed, full or not responding. See 'spm domain list', or specify --domain.");
+        await Console.Error.WriteLineAsync($"spm: using domain '{chosen.Name}'");
+        return chosen;
+    }
+
+    /// <summary>A domain that fewer hosts have attached would restrict where the guest can run, so that counts before space.</summary>
+    public static Placement? Choose(IEnumerable<Placement> domains, IReadOnlyList<DomainNode> preferred, long bytes = 1, int slots = 1) =>
+        domains.Where(one => one.IsOpen && (one.IsShared || preferred.Contains(one.Node)))
+            .Where(one => one.RoomBytes >= bytes && one.FreeSlots >= slots)
+            .MaxBy(one => (preferred.Contains(one.Node), one.Hosts.Count, one.RoomBytes));
+}

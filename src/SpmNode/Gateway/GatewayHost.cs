@@ -1,0 +1,68 @@
+using System.CommandLine;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Systemd;
+using OvirtSpm.Api.Http;
+using OvirtSpm.SpmNode.Composition;
+
+namespace OvirtSpm.SpmNode.Gateway;
+
+/// <summary><c>spm gateway</c>: the one API port of a host with several domains. It never opens storage, so it cannot hang.</summary>
+static class GatewayHost
+{
+    public static Command Create()
+    {
+        var command = new Command("gateway", "Run the gateway, which serves all domains of this host on one port.");
+        command.SetAction((_, stop) => RunAsync(stop));
+        return command;
+    }
+
+    static async Task RunAsync(CancellationToken stop)
+    {
+        using var nodes = new NodeLinks();
+        var (home, log) = (nodes.Domains.Home, NodeLog.Open());
+        var url = home.SharedAddress?.Url
+            ?? throw Refusal.Conflict(home.Problem ?? "this host has one domain, and needs no gateway. 'spm domain attach' adds another.");
+        using var listener = NodeHost.Listen(home.Options.Listen);
+        var access = new HomeAccess(nodes, home, () => ThisHost.CertificateNames(home.Options.Name!, url), log);
+        access.Load();
+        await using var app = Build(listener, home.Options, url, nodes, access);
+        await app.StartAsync(stop);
+        log.Say($"gateway of {string.Join(", ", nodes.Domains.All.Select(domain => domain.Name))} at {listener.LocalEndPoint}");
+        new ServiceStatus(new SystemdNotifier(), log).Ready();
+        var (serving, refreshing) = (app.WaitForShutdownAsync(stop), access.RunAsync(app.Lifetime.ApplicationStopping));
+        // Without refreshes, revoked tokens would stay valid.
+        await Task.WhenAny(serving, refreshing);
+        await (refreshing.IsFaulted ? refreshing : serving);
+    }
+
+    static WebApplication Build(Socket listener, NodeOptions options, string url, NodeLinks nodes, HomeAccess tokens)
+    {
+        var callers = new LocalCallers(isOpen: false, options.Loopback == "open", hasGroup: false, ThisHost.BootClock);
+        var (access, audit) = (new Access(callers, auth: tokens), NodeLog.OpenAudit());
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
+        {
+            kestrel.ListenHandle((ulong)listener.Handle, connections =>
+            {
+                connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), audit).Guard).Use(access.Remember);
+                TlsListener.Open(connections, members: null, tokens, new Passthrough(nodes).Divert);
+            });
+            kestrel.Limits.MaxRequestBodySize = ApiServer.LargestRequestBytes;
+        });
+        // Other hosts keep their connections open, and repeat a request that is cut off.
+        builder.Services.AddRouting().Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(1));
+        var app = builder.Build();
+        app.Use(new Audit(audit, history: null, TimeProvider.System).WatchAsync);
+        app.Use(ApiServer.AnswerRefusalsAsync);
+        app.Use(new WebPages([options.Name!, new Uri(url).Host, .. ThisHost.Names()]).CheckAsync);
+        app.UseRouting();
+        app.Use(access.CheckAsync);
+        GatewayRoutes.Map(app, nodes, tokens);
+        return app;
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Api.Http;
+using OvirtSpm.SpmNode.Domains;
+
+namespace OvirtSpm.SpmNode.Gateway;
+
+/// <summary>The gateway's own routes, and the relay for all others. The node checks the caller's role for a relayed request.</summary>
+static class GatewayRoutes
+{
+    static readonly TimeSpan TokenCheckEvery = TimeSpan.FromSeconds(2);
+
+    public static void Map(WebApplication app, NodeLinks nodes, HomeAccess access)
+    {
+        Task<Answer<HostDomain, string>[]> AskAllAsync(HttpContext http, string target) => DomainQuery.AskAsync(
+            nodes.Domains.All, (domain, stop) => nodes.GetAsync(domain, target, NodeLinks.CallerOf(http), stop));
+
+        PageRoutes.MapFilesAndSession(app);
+        ApiDocument.Map(app);
+        app.MapGet("/v1/authority", Role.None, () => access.Authority);
+        app.MapGet("/v1/domains", Role.Viewer, () => nodes.Domains.All.Select((domain, index) => new DomainEntry(domain.Name, index == 0)));
+        foreach (var list in (string[])["status", "domain", "volumes", "hosts", "guests", "events"])
+        {
+            app.MapGet($"/v1/pool/{list}", Role.Viewer, async (HttpRequest http) => Results.Json(
+                (await AskAllAsync(http.HttpContext, $"/v1/{list}{http.QueryString}")).Select(answer => new
+                {
+                    answer.Domain.Name, Reply = answer.Value is null ? null : JsonNode.Parse(answer.Value), Error = answer.Failure?.Message,
+                }),
+                WireJson.Options));
+        }
+        app.MapGet("/metrics/pool", Role.Metrics, async (HttpRequest http) => Results.Text(
+            PoolMetrics.Merge((await AskAllAsync(http.HttpContext, "/metrics")).Select(answer => (answer.Domain.Name, answer.Value))),
+            "text/plain; version=0.0.4; charset=utf-8"));
+        foreach (var domain in (string[])["", DomainPath.Prefix + "{domain}"])
+        {
+            app.MapGet($"{domain}/healthz", Role.None, nodes.RelayAsync);
+            app.MapGet($"{domain}/metrics", Role.Metrics, nodes.RelayAsync);
+        }
+        app.MapMethods("/v1/{**route}", ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"], Role.Viewer,
+            (HttpContext http) => RelayAsync(http, nodes, access));
+    }
+
+    /// <summary>The web UI's stream has no end, so a revoked token has to end it.</summary>
+    static async Task RelayAsync(HttpContext http, NodeLinks nodes, HomeAccess access)
+    {
+        var relaying = nodes.RelayAsync(http);
+        while (HttpMethods.IsGet(http.Request.Method) && await Task.WhenAny(relaying, Task.Delay(TokenCheckEvery)) != relaying)
+        {
+            if (!await PageRoutes.MayLookAsync(http, access))
+            {
+                http.Abort();
+            }
+        }
+        await relaying;
+    }
+}

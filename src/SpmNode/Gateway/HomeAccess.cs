@@ -1,0 +1,107 @@
+using System.Net.Security;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Node.Auth;
+using OvirtSpm.SpmNode.Domains;
+
+namespace OvirtSpm.SpmNode.Gateway;
+
+/// <summary>The home domain's tokens and CA. A copy on this host keeps them valid while that domain hangs.</summary>
+/// <param name="names">For this host's certificate.</param>
+sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollection<string>> names, ILogger log) : IRemoteAuth
+{
+    static readonly TimeSpan RefreshEvery = TimeSpan.FromSeconds(3), GuessPause = TimeSpan.FromMilliseconds(200);
+
+    readonly string file = Path.Combine(home.Options.State, "identity", "gateway.json");
+    readonly OwnCertificate? instead = home.Options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new(certificate, key) : null;
+    readonly SemaphoreSlim wanted = new(0);
+    volatile TaskCompletionSource nextRefresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    volatile Known? known;
+    string? saved;
+
+    public SslStreamCertificateContext? Shown => instead?.Context ?? Signed;
+
+    public SslStreamCertificateContext? Signed => known?.Signed;
+
+    public string? Key => null;
+
+    public AuthorityReply Authority => known?.Authority
+        ?? throw Refusal.Unavailable($"the node of domain '{home.Name}' has not provided the pool's CA yet. See 'spm status'.");
+
+    public Task<AuthorityReply> RenewAsync() => throw new InvalidOperationException("only an SPM renews the CA");
+
+    public async ValueTask<Caller?> FindAsync(AccessToken token)
+    {
+        if (Match(token) is null)
+        {
+            // It may have been created just now.
+            var refreshed = nextRefresh.Task;
+            _ = wanted.CurrentCount == 0 ? wanted.Release() : 0;
+            await Task.WhenAny(refreshed, Task.Delay(DomainQuery.Timeout));
+        }
+        return Match(token);
+    }
+
+    public void Load()
+    {
+        try
+        {
+            Use(File.Exists(file) ? saved = File.ReadAllText(file) : null);
+        }
+        catch (Exception damaged) when (damaged is JsonException or IOException)
+        {
+            log.Warn($"{file} is damaged, and will be replaced: {damaged.Message}");
+        }
+    }
+
+    /// <remarks>A request has no time limit, so that hanging storage has only one of them waiting.</remarks>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        for (var warned = ""; ;)
+        {
+            var refresh = nextRefresh;
+            nextRefresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            try
+            {
+                Use(await nodes.GetAsync(home, AccessCopy.Route, NodeLinks.Gateway, stop));
+                warned = "";
+            }
+            catch (Exception later) when (later is Refusal or IOException or HttpRequestException or UnauthorizedAccessException)
+            {
+                if (known is not null && later.Message != warned)
+                {
+                    log.Warn($"tokens are checked against the last copy: {warned = later.Message}");
+                }
+            }
+            refresh.SetResult();
+            await Task.Delay(GuessPause, stop);
+            await wanted.WaitAsync(known is null ? GuessPause : RefreshEvery, stop);
+        }
+    }
+
+    Caller? Match(AccessToken token) =>
+        TokenValidator.CallerOf(known?.Copy.Grants.FirstOrDefault(grant => grant.Number == token.Number), token, DateTimeOffset.UtcNow);
+
+    void Use(string? text)
+    {
+        var now = DateTimeOffset.UtcNow;
+        // Signed daily, because the names and addresses of a host change.
+        if (text is null || text == saved && known?.Day == now.Date
+            || JsonSerializer.Deserialize<AccessCopy>(text, WireJson.Options) is not { Key: { }, Certificate: { }, Grants: { } } copy)
+        {
+            return;
+        }
+        using var authority = Node.Auth.Authority.Of(copy.Key, copy.Certificate) ?? throw new IOException("the CA's key does not match.");
+        known = new Known(copy, authority.Reply, authority.Sign(names(), now), now.Date);
+        if (text != saved)
+        {
+            // Even on a full disk, a restart must not bring a revoked token back.
+            File.Delete(file);
+            PrivateFile.Write(file, text);
+            saved = text;
+        }
+    }
+
+    sealed record Known(AccessCopy Copy, AuthorityReply Authority, SslStreamCertificateContext Signed, DateTime Day);
+}

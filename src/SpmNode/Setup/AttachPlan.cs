@@ -1,0 +1,217 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Settings;
+
+namespace OvirtSpm.SpmNode.Setup;
+
+/// <summary>The options of <c>spm domain attach</c>.</summary>
+sealed record AttachChoice(
+    string Name, string? Location, int? SectorSize, string[] Devices, bool Creates, string? Kind, string? Config, int? Port,
+    string? Watchdog);
+
+/// <summary>Everything that adds a domain to this host. All checks come before the first change.</summary>
+/// <param name="options">Of the new node.</param>
+/// <param name="wanted">Null if the domain exists.</param>
+sealed class AttachPlan(
+    AttachChoice choice, HostDomains host, IStorageKind kind, HostPreparation preparation, NodeOptions options, NewDomain? wanted,
+    WatchdogSharing watchdog)
+{
+    static readonly TimeSpan StorageTimeout = TimeSpan.FromSeconds(30);
+
+    readonly HostServices services = new();
+
+    public string File => HostDomains.FileOf(choice.Name);
+
+    /// <summary>The command for the other hosts; null for local storage.</summary>
+    public string? Next => LocalDomain.Is(kind.Name) ? null : $"spm domain attach {choice.Name} --domain {options.Lun}";
+
+    public IReadOnlyList<string[]> Rows =>
+    [
+        ["domain", $"{choice.Name}: {kind.Name}, {options.Uuid ?? "new"}, on {options.Lun}"],
+        ["address", options.Listen + (options.Listen == host.Home.Options.Listen ? ", through this host's gateway" : "")
+            + (options.MessagesPort is > 0 and var port ? $"; messages between hosts on port {port}" : "")],
+        ["watchdog", watchdog.Words], .. preparation.Plan, ["settings", File],
+        .. Restarted.Select(domain => new[] { "restart", $"the node of '{domain.Name}'; its guests keep running" }),
+    ];
+
+    /// <summary>The first domain's node has to give its port to the gateway.</summary>
+    List<HostDomain> Restarted => [.. new[] { host.HasGateway ? null : host.Home, watchdog.Owner }.OfType<HostDomain>().Distinct()];
+
+    public static async Task<AttachPlan> MakeAsync(AttachChoice choice)
+    {
+        var host = HostDomains.Read();
+        Check(choice, host);
+        var options = NodeSettings.ReadFile(choice.Config is { } own ? Path.GetFullPath(own) : host.Home.File);
+        var address = choice.Location is { } given ? new DomainAddress(given, choice.SectorSize, choice.Devices) : options.Domain();
+        var attached = (await DomainQuery.AskAsync(host.All, (domain, _) => DescribeAsync(domain), StorageTimeout))
+            .Select(answer => (answer.Domain, Reply: answer.Value)).ToList();
+        var home = attached[0].Reply ?? throw Refusal.Unavailable($"domain '{host.Home.Name}' cannot be read. See 'spm doctor'.");
+        var found = choice.Creates ? null : await ReadAsync(address);
+        RefuseTwin(found, attached);
+        SetupPlan.RefuseExisting(choice.Creates ? address.Given : null, "Omit --create to attach it");
+        var kind = StorageKinds.Named(found?.Kind ?? choice.Kind, address.Given);
+        var preparation = await kind.PrepareHostAsync(address.Given, address.SectorSize, choice.Creates);
+        var wanted = NewDomain.Default(
+            home.IoTimeoutSeconds > 0 ? home.IoTimeoutSeconds : 10,
+            home.Kind == "block" && kind.Name == "block" ? home.WatchdogTimeoutSeconds : null);
+        var watchdog = choice.Config is not null && choice.Watchdog is null ? new(options.Watchdog, options.Watchdog)
+            : !preparation.NeedsWatchdog ? new("none", "not needed")
+            : WatchdogSharing.Plan(choice.Watchdog, found?.IoTimeoutSeconds ?? wanted.IoTimeoutSeconds,
+                found?.WatchdogTimeoutSeconds ?? wanted.WatchdogTimeoutSeconds, attached);
+        (options.Lun, options.Uuid, options.Watchdog) = (preparation.Location, found?.Domain, watchdog.Setting);
+        Derive(options, choice, host, LocalDomain.Is(kind.Name));
+        if (found is not null && !LocalDomain.Is(found.Kind) && options.Listen == host.Home.Options.Listen)
+        {
+            await RefuseOlderHostsAsync(address);
+        }
+        return new(choice, host, kind, preparation, NodeSettings.Checked(options), choice.Creates ? wanted : null, watchdog);
+    }
+
+    /// <returns>The steps that are left for the user.</returns>
+    public async Task<IReadOnlyList<string>> RunAsync()
+    {
+        if (wanted is not null)
+        {
+            options.Uuid = (await kind.CreateAsync(new DomainAddress(options.Lun!, choice.SectorSize, choice.Devices), wanted)).Domain;
+            await Console.Error.WriteLineAsync($"spm: created domain {options.Uuid}");
+        }
+        preparation.Apply();
+        var (added, restarted) = (new HostDomain(choice.Name, File, options), Restarted);
+        services.Run(HostServices.Gateway, ["enable"]);
+        try
+        {
+            restarted.ForEach(services.Stop);
+            watchdog.Apply(services);
+            Write(added);
+        }
+        finally
+        {
+            restarted.ForEach(services.Resume);
+        }
+        services.Run(HostServices.Gateway, ["start"], host.HasGateway ? null : "Start: spm gateway");
+        services.Start(added);
+        restarted.ForEach(domain => services.Run(domain.Unit, ["start"]));
+        return services.Steps;
+    }
+
+    static void Check(AttachChoice choice, HostDomains host)
+    {
+        var problem = !HostDomains.IsName(choice.Name) || choice.Name is "node" or HostDomains.First
+            ? $"'{choice.Name}' cannot name a domain: use up to 32 letters, digits, '-' and '_'; 'main' and 'node' are reserved."
+            : choice.Location is null == choice.Config is null ? "specify either the domain's location with --domain, or --config."
+            : choice is { Config: not null } and ({ Creates: true } or { Port: not null }) ? "--config excludes --create and --port."
+            : choice.Port is < 1 or > 65535 ? $"{choice.Port} is not a port: use 1 to 65535."
+            : host.Home.Problem;
+        if (problem is not null)
+        {
+            throw Refusal.Invalid(problem);
+        }
+        if (host.Find(choice.Name) is { } same)
+        {
+            throw Refusal.Conflict($"'{choice.Name}' is already attached, at {same.Options.Lun}. Choose another name.");
+        }
+        if (host.Home.Options.InsecureListen || IPEndPoint.Parse(host.Home.Options.Listen).Port == 0)
+        {
+            throw Refusal.Conflict($"several domains need a fixed port and authentication: set \"listen\", and remove "
+                + $"\"insecureListen\", in {host.Home.File}.");
+        }
+    }
+
+    static async Task<DomainReply> DescribeAsync(HostDomain domain)
+    {
+        await using var node = new NodeClient(domain.Url);
+        return await (domain.IsRunning || domain.Problem is not null
+            ? node.AskAsync(new GetDomainRequest()) : ReadAsync(domain.Options.Domain()));
+    }
+
+    static async Task<DomainReply> ReadAsync(DomainAddress address)
+    {
+        var reading = Task.Run(async () =>
+        {
+            await using var pool = StorageKinds.Find(address).OpenReader();
+            return await pool.AskAsync(new GetDomainRequest());
+        });
+        return await Task.WhenAny(reading, Task.Delay(StorageTimeout)) == reading ? await reading : throw Refusal.Unavailable(
+            $"{address.Given} did not respond within {StorageTimeout.TotalSeconds:0} s. Check the storage. Nothing was changed.");
+    }
+
+    static void RefuseTwin(DomainReply? found, List<(HostDomain Domain, DomainReply? Reply)> attached)
+    {
+        if (found is not null && attached.Find(one => (one.Domain.Options.Uuid ?? one.Reply?.Domain) == found.Domain) is ({ } twin, var at))
+        {
+            throw Refusal.Conflict(at?.Lun == found.Lun ? $"{found.Lun} is already attached as '{twin.Name}'. Use --domain {twin.Name}."
+                : $"{found.Lun} has the UUID of '{twin.Name}' ({twin.Options.Lun}), so it is another path to that domain, or a storage "
+                + "snapshot of it. A host cannot serve both. To recover a disk from a snapshot, use 'spm volume export --domain'.");
+        }
+    }
+
+    /// <summary>They do not name the domain when they connect, so a gateway would pass them to the wrong node.</summary>
+    static async Task RefuseOlderHostsAsync(DomainAddress address)
+    {
+        using var area = await ((SharedPlace)StorageKinds.Find(address)).OpenControlAreaAsync(readOnly: true);
+        var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
+        var older = (await SetupPlan.LivingAsync(area)).Where(one => members[one.Host - 1].Newest is not { FollowsStorageChanges: true });
+        if (string.Join(", ", older.Select(one => $"'{one.Name}'")) is [_, ..] names)
+        {
+            throw Refusal.Conflict($"an earlier release runs in this domain on {names}, and cannot reach a node through a gateway. "
+                + "Upgrade it, or give this node a port of its own with --port.");
+        }
+    }
+
+    /// <summary>A new node has the settings of the home domain's, except for those that belong to one domain.</summary>
+    static void Derive(NodeOptions options, AttachChoice choice, HostDomains host, bool isLocal)
+    {
+        if (choice.Config is not null)
+        {
+            // spm-local@.service passes the state directory as an option.
+            options.State = isLocal && options.State == NodeOptions.DefaultState
+                ? HostDomain.LocalStateOf(Path.GetFileNameWithoutExtension(choice.Config)) : options.State;
+            if (host.All.Any(one => one.Options.State == options.State) || new HostDomain(choice.Name, "", options).IsRunning)
+            {
+                throw Refusal.Conflict($"{options.State} is in use. Stop and disable the node of {choice.Config}, and make sure that "
+                    + "the file names its \"state\".");
+            }
+            return;
+        }
+        var (listen, state) = (IPEndPoint.Parse(options.Listen), options.State);
+        var states = host.Home.Name == HostDomains.First ? Path.Combine(state, "domains") : Path.GetDirectoryName(state)!;
+        options.State = isLocal && states == SocketPlace.AttachedStates
+            ? HostDomain.LocalStateOf(choice.Name) : Path.Combine(states, choice.Name);
+        (options.HostId, options.RunDirectory, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds) = (0, null, null, null);
+        (options.SectorSize, options.Devices) = (choice.SectorSize, isLocal ? [] : [.. choice.Devices.Select(DomainAddress.FullName)]);
+        var used = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(one => one.Port)
+            .Concat(host.All.Select(one => one.Options.MessagesPort ?? 0)).ToHashSet();
+        options.MessagesPort = isLocal || IPAddress.IsLoopback(listen.Address) ? null
+            : Enumerable.Range(listen.Port + 1001, 999).FirstOrDefault(port => port <= ushort.MaxValue && !used.Contains(port));
+        if (choice.Port is { } own)
+        {
+            options.Listen = !used.Contains(own) && own != listen.Port ? $"{new IPEndPoint(listen.Address, own)}"
+                : throw Refusal.Conflict($"port {own} is in use. Choose another --port.");
+            options.AdvertiseUrl = options.AdvertiseUrl is { } url ? $"{new UriBuilder(url) { Port = own }}".TrimEnd('/') : null;
+        }
+    }
+
+    void Write(HostDomain added)
+    {
+        static JsonObject Keys(NodeOptions options) => JsonSerializer.SerializeToNode(options, WireJson.Options)!.AsObject();
+        var defaults = Keys(new NodeOptions { Name = Environment.MachineName });
+        var settings = Keys(options).Where(key => !JsonNode.DeepEquals(key.Value, defaults[key.Key])).ToDictionary();
+        var text = JsonSerializer.Serialize(settings, new JsonSerializerOptions(WireJson.Options) { WriteIndented = true }) + "\n";
+        Directory.CreateDirectory(HostDomains.Attached);
+        if (added.UnitFile is { } link && new FileInfo(link) is var former && former.LinkTarget != File)
+        {
+            if (former.Exists)
+            {
+                former.MoveTo($"{link}.old", overwrite: true);
+            }
+            System.IO.File.CreateSymbolicLink(link, File);
+        }
+        FileReplacement.Write(File, Encoding.UTF8.GetBytes(text), FileReplacement.Readable, replace: false);
+    }
+}

@@ -1,0 +1,69 @@
+using System.Text;
+using OvirtSpm.Linux.Watchdogs;
+using OvirtSpm.Node.Setup;
+using OvirtSpm.SpmNode.Domains;
+
+namespace OvirtSpm.SpmNode.Setup;
+
+/// <summary>R21 for a second domain on a LUN. A watchdog device can be opened only once, so its node hands it over to wdmd.</summary>
+/// <param name="Setting">For the new node.</param>
+/// <param name="Owner">The domain whose node has the device now; null if nothing has to change.</param>
+sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = null)
+{
+    const string Wdmd = "wdmd";
+
+    /// <summary>wdmd 3.8 tests its clients every 10 s and resets after 60 s; see <c>WdmdWatchdog</c>.</summary>
+    const int LeastIoSeconds = 3, LeastWatchdogSeconds = 60;
+
+    /// <param name="attached">Each with the description that its node gave.</param>
+    public static WatchdogSharing Plan(
+        string? wanted, int ioSeconds, int watchdogSeconds, IReadOnlyList<(HostDomain Domain, DomainReply? Reply)> attached)
+    {
+        var (owner, reply) = attached.FirstOrDefault(one => one.Domain.Options.Watchdog != "none");
+        var used = owner?.Options.Watchdog;
+        if (wanted is null && watchdogSeconds == 0)
+        {
+            return new("none", "none: the domain's watchdog timeout is 0");
+        }
+        if (wanted is null && used is null)
+        {
+            var (setting, words) = attached.Any(one => one.Reply?.Kind == "block")
+                ? ("none", "none, as for this host's other LUNs. If this host hangs, a late write may reach the LUN") : HostWatchdog.Find();
+            return new(setting, words);
+        }
+        if (used is not ['/', ..] || wanted is not (null or Wdmd) && wanted != used)
+        {
+            return new(wanted ?? used!, wanted ?? $"{used}, shared with '{owner!.Name}'");
+        }
+        if (Math.Min(ioSeconds, reply?.IoTimeoutSeconds ?? 0) < LeastIoSeconds
+            || Math.Min(watchdogSeconds, reply?.WatchdogTimeoutSeconds ?? 0) < LeastWatchdogSeconds)
+        {
+            throw Refusal.Conflict($"the node of '{owner!.Name}' uses {used}. To share it through wdmd, that node must be running, and "
+                + $"both domains need an I/O timeout of at least {LeastIoSeconds} s and a watchdog timeout of at least "
+                + $"{LeastWatchdogSeconds} s. Change them with 'spm domain set', or specify another --watchdog.");
+        }
+        return ProcessRunner.Find(Wdmd, "/usr/sbin", "/sbin") is not null
+            ? new(Wdmd, $"wdmd takes {used} over from the node of '{owner!.Name}', and shares it", owner)
+            : throw Refusal.Conflict($"the node of '{owner!.Name}' uses {used}, and sharing it needs wdmd. Install it (Debian: sanlock), "
+                + "or specify another --watchdog.");
+    }
+
+    /// <summary>While the owner's node is stopped. If wdmd does not start, the node keeps its device.</summary>
+    public void Apply(HostServices services)
+    {
+        if (Owner is null)
+        {
+            return;
+        }
+        services.Run(Wdmd, ["restart"], "Start: wdmd");
+        // The daemon forks before it opens the device, so systemd reports success either way.
+        if (services.HasUnits && !SpinWait.SpinUntil(() => LocalSocket.Answers(WdmdWatchdog.DefaultSocket), TimeSpan.FromSeconds(30)))
+        {
+            throw Refusal.Unavailable("wdmd did not start, so the domain was not attached. See 'journalctl -u wdmd'.");
+        }
+        services.Run(Wdmd, ["enable"]);
+        // As text, so that the administrator's comments stay.
+        var settings = File.ReadAllText(Owner.File).Replace($"\"{Owner.Options.Watchdog}\"", $"\"{Wdmd}\"", StringComparison.Ordinal);
+        FileReplacement.Write(Owner.File, Encoding.UTF8.GetBytes(settings), File.GetUnixFileMode(Owner.File), replace: true);
+    }
+}

@@ -1,0 +1,57 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Guest;
+
+namespace OvirtSpm.Interop.Libvirt;
+
+/// <summary>A libvirt guest on hosts with two storage domains.</summary>
+[Trait("suite", "libvirt")]
+public sealed class LibvirtDomainsTests
+{
+    [Theory]
+    [InlineData("block", "file")]
+    [InlineData("file", "block", Explicit = true)]
+    [InlineData("block", "block", Explicit = true)]
+    [InlineData("file", "file", Explicit = true)]
+    public async Task A_guest_has_disks_in_two_domains_and_keeps_running_while_one_is_drained(string first, string second)
+    {
+        await using var pool = await LibvirtPool.StartAsync(first, second);
+        var (a, b) = (pool.A, pool.B);
+        await File.WriteAllBytesAsync($"{pool.Folder}/boot", VerifyingGuest.BootDisk(0, 1));
+        await pool.CreateGuestAsync("spm volume rename db base; spm volume template base; spm volume create db --parent base");
+        await pool.WritesOnAsync(a);
+        await a.DoAsync("spm snapshot create db --name one; spm volume create data --size 224M --domain next; spm guest attach vm data");
+        await pool.WritesOnAsync(a);
+        await a.DoAsync("spm snapshot create db --name two");
+        await a.RefusedAsync("spm snapshot create --guest vm --name both", "has disks in the domains 'main' and 'next'");
+        var writes = await pool.WritesInAsync("db@one");
+
+        // More than a new volume has, in each domain.
+        await a.DoAsync(Io("1 2", "write -q -P 0 80M 136M"));
+        await a.DoAsync(pool.Migrate(b, "--persistent"));
+        await pool.WritesOnAsync(b);
+        await pool.ActiveOnlyOnAsync(b);
+        await b.WatchesAsync();
+
+        await a.DoAsync("spm domain drain main");
+        await pool.WritesOnAsync(b);
+        Assert.Empty(await a.GetAsync<VolumeReply[]>("volumes"));
+        Assert.Equal(writes, await pool.WritesInAsync("db@one"));
+        Assert.True((await a.TypeAsync("spm volume info data --json")).Json.GetProperty("allocatedBytes").GetInt64() > 136 << 20);
+
+        // The guest needs nothing of its former domain: not for a merge, a migration, or a start from either host's definition.
+        await Task.WhenAll(a.KillAsync("node"), b.KillAsync("node"));
+        await b.DoAsync($"spm snapshot delete db one --domain next; {pool.Migrate(a)}");
+        await pool.WritesOnAsync(a);
+        foreach (var (stopping, starting) in new[] { (a, b), (b, a) })
+        {
+            await stopping.DoAsync("virsh destroy vm");
+            await stopping.UntilAsync("no volume is active", "! spm volume list --domain next | grep host");
+            await pool.VerifyWritesAsync("db --domain next");
+            await starting.DoAsync("virsh start vm");
+            await pool.WritesOnAsync(starting);
+        }
+    }
+
+    static string Io(string disks, string command) =>
+        $$"""for n in {{disks}}; do virsh qemu-monitor-command --hmp vm "qemu-io -d virtio-disk$n/virtio-backend \"{{command}}\""; done""";
+}
