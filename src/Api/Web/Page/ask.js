@@ -9,9 +9,11 @@ let current;
 find('ask-no').addEventListener('click', () => box.close());
 box.querySelector('form').addEventListener('submit', (event) => { event.preventDefault(); run(current); });
 
-// The address of an API route. Every request of the page goes through here.
+export const chosenDomain = new URLSearchParams(location.search).get('domain');
+
+// The address of an API route. A session is valid for all domains of the host.
 export function urlOf(path) {
-  return `/v1${path}`;
+  return chosenDomain && path !== '/session' ? `/v1/domains/${encodeURIComponent(chosenDomain)}${path}` : `/v1${path}`;
 }
 
 // what: title, text, yes (the button), danger, name {label, value} if a text is needed, field {label, unit, value} if a number is,

@@ -1,4 +1,5 @@
 import { find, say } from './dom.js';
+import { followDomains } from './domains.js';
 import { drawFreeSpace, drawLatency } from './graphs.js';
 import { drawHosts } from './hosts.js';
 import { ask, follow, Refused } from './node.js';
@@ -37,6 +38,7 @@ function draw() {
   say(find('pool'), `pool ${pool.node.domain.slice(0, 8)}`);
   say(find('who'), pool.you.who ? `${pool.you.who.replaceAll("'", '')}, ${pool.you.role}` : '');
   find('logout').hidden = !pool.you.token;
+  if (pool.you.gateway) followDomains();
   for (const [part, kinds] of parts) {
     if (kinds.some((kind) => changed.has(kind))) part();
   }
@@ -75,7 +77,11 @@ function login(words, status) {
   if (!isOpen) find('token').focus();
 }
 
-const start = () => follow({ rows, link, refused: login });
+function start() {
+  follow({ rows, link, refused: login });
+  // If this domain's node does not respond, the other domains must still be within reach.
+  setTimeout(() => { if (!pool.node && find('login').hidden) followDomains(); }, 2000);
+}
 
 find('token-form').addEventListener('submit', async (event) => {
   event.preventDefault();
