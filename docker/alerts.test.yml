@@ -230,3 +230,15 @@ tests:
       - eval_time: 5m
         alertname: SpmFencingFails
         exp_alerts: []
+
+  - name: SpmMissing and SpmNodeDown fire for one of several domains
+    interval: 15s
+    input_series:
+      - { series: 'spm_role{job="spm",host="hosta",domain="main",role="leading"}', values: 1x60 }
+      - { series: 'spm_role{job="spm",host="hosta",domain="san2",role="leading"}', values: 0x60 }
+      - { series: 'spm_domain_up{job="spm",host="hostb",domain="main"}', values: 1x60 }
+      - { series: 'spm_domain_up{job="spm",host="hostb",domain="san2"}', values: 0x60 }
+    promql_expr_test:
+      - expr: count by (domain) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{domain="san2"}', value: 2 }]

@@ -7,11 +7,11 @@ groups:
     rules:
       # Failover after an SPM crash takes at most 162.5 s.
       - alert: SpmMissing
-        expr: sum by (job) (spm_role{role="leading"}) == 0
+        expr: sum by (job, domain) (spm_role{role="leading"}) == 0
         for: 4m
         labels: { severity: critical }
         annotations:
-          summary: Pool '{{ $labels.job }}' has no SPM
+          summary: Pool '{{ $labels.job }}' has no SPM{{ with $labels.domain }} in domain '{{ . }}'{{ end }}
           description: >-
             Failover should have completed by now. Running guests continue until their disks need more space. Volumes cannot be
             created, changed or deleted.
@@ -31,7 +31,7 @@ groups:
 
       # An upgrade takes seconds; startup after a host crash takes one minute.
       - alert: SpmNodeDown
-        expr: up{job=~"(ovirt-)?spm"} == 0
+        expr: up{job=~"(ovirt-)?spm"} == 0 or spm_domain_up == 0
         for: 3m
         labels: { severity: critical }
         annotations:

@@ -24,6 +24,7 @@ public sealed partial class AlertTests
     public async Task Alerts_and_dashboard_ask_for_metrics_that_a_node_has_and_each_alert_can_be_seen_there()
     {
         var served = (await NodePage.LinesAsync()).Select(line => line.Split(' ')[0]).ToHashSet();
+        served.UnionWith(MetricsOf(Gateway.PoolMetrics.Merge([("main", null)])));
         var dashboard = await File.ReadAllTextAsync(Clone.At("docker/grafana/dashboards/ovirt-spm.json"));
         var shown = MetricsOf(string.Concat(Query().Matches(dashboard).Select(query => query.Value)));
         Assert.Empty(shown.Except(served));
