@@ -31,7 +31,9 @@ public sealed record DomainReply(
 
 /// <param name="Bytes">What the domain uses of it; for a device that became larger, what it could use beside that.</param>
 /// <param name="Seen">By the host that answers.</param>
-public sealed record DomainDeviceReply(string Path, long Bytes, bool Seen = true);
+/// <param name="Draining">No space is allocated from it.</param>
+public sealed record DomainDeviceReply(
+    string Path, long Bytes, bool Seen = true, string? PvUuid = null, long? UsedBytes = null, bool Draining = false);
 
 /// <param name="Ok">Nothing is damaged.</param>
 public sealed record CheckReport(bool Ok, IReadOnlyList<Finding> Findings);

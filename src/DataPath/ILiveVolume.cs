@@ -27,6 +27,10 @@ interface ILiveVolume
     /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
     Task<GrowOutcome> GrowAsync(SegmentTable next);
 
+    /// <summary>R43: loads a table of the same length whose extents have the same contents.</summary>
+    /// <returns>False: the volume accepts writes, and keeps its table.</returns>
+    Task<bool> RelocateAsync(SegmentTable next);
+
     /// <summary>Changes below a guest whether it takes writes, and the most it may become. Asked again, nothing happens.</summary>
     /// <exception cref="IOException">It is not done; ask again.</exception>
     Task TurnAsync(bool readOnly, long maximumBytes);

@@ -78,6 +78,15 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     Task<GrowOutcome> ILiveVolume.GrowAsync(SegmentTable next) => Task.FromResult(Grow(next));
 
+    Task<bool> ILiveVolume.RelocateAsync(SegmentTable next)
+    {
+        lock (guard)
+        {
+            table = readOnly && next.AllocatedBytes == table.AllocatedBytes ? next : table;
+            return Task.FromResult(table == next);
+        }
+    }
+
     Task<DeactivateOutcome> ILiveVolume.CutOffAsync(TimeSpan limit) => DeactivateAsync(limit);
 
     /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
@@ -135,9 +144,18 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 done += (int)piece.LengthBytes;
             }
         }
+        catch (Exception problem) when (problem is IOException or ObjectDisposedException && !live.IsPrefixOf(table))
+        {
+            // Repeated below.
+        }
         catch (IOException problem)
         {
             return Failed(problem);
+        }
+        if (live != table && !live.IsPrefixOf(table))
+        {
+            // R44: the former extents may have been reused, or their device removed, while this read was in flight.
+            return await ReadAsync(offsetBytes, buffer, gone);
         }
 
         // R31: reads never wait for space.

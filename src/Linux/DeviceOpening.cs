@@ -144,7 +144,7 @@ internal static unsafe class DeviceOpening
         }
     }
 
-    static DeviceGeometry Measure(DeviceHandle handle, string path, int? sectorSize)
+    public static DeviceGeometry Measure(DeviceHandle handle, string path, int? sectorSize)
     {
         FileStatus status;
         if (Libc.statx(handle.Descriptor, "", Libc.AT_EMPTY_PATH, Libc.STATX_TYPE | Libc.STATX_SIZE, &status) != 0)

@@ -33,7 +33,7 @@ public sealed class DirectBlockDevice : IDisposable
     /// <summary>512 or 4096.</summary>
     public int SectorSize => Geometry.SectorSize;
 
-    /// <summary>As it was when the device was opened; requests beyond are refused.</summary>
+    /// <summary>As it was when the device was opened or last measured; requests beyond are refused.</summary>
     public long SizeBytes => Geometry.SizeBytes;
 
     /// <summary>Writes (zeroing and discards included) of all lanes that were accepted and have not returned.</summary>
@@ -49,7 +49,21 @@ public sealed class DirectBlockDevice : IDisposable
         }
     }
 
-    internal DeviceGeometry Geometry { get; }
+    internal DeviceGeometry Geometry { get; private set; }
+
+    /// <summary>Follows a device that has grown.</summary>
+    /// <exception cref="IOException">The kernel did not report its size.</exception>
+    public Task RefreshSizeAsync() => UseAsync(_ =>
+    {
+        try
+        {
+            return Geometry = Geometry with { SizeBytes = Math.Max(SizeBytes, DeviceOpening.Measure(handle, Path, SectorSize).SizeBytes) };
+        }
+        catch (DeviceRefusedException refused)
+        {
+            throw new IOException(refused.Message, refused);
+        }
+    });
 
     /// <param name="sectorSize">For regular files: 512 (default) or 4096. A block device has its own, and a different one asked for is refused.</param>
     /// <param name="minimumBytes">Smaller than this is refused.</param>

@@ -5,6 +5,21 @@ namespace OvirtSpm.Terminal;
 /// <summary>Names an SPM that is too old for a request.</summary>
 static class EarlierSpm
 {
+    /// <summary>Sends a request that earlier releases do not know.</summary>
+    public static async Task<TReply> AskAsync<TReply>(IStoragePool pool, IPoolRequest<TReply> request, CancellationToken stop)
+    {
+        try
+        {
+            return await pool.AskAsync(request, null, stop);
+        }
+        catch (Refusal unknown) when (unknown.IsUnknownThere && pool is NodeClient node)
+        {
+            throw (await node.AskAsync(new GetDomainRequest(), null, stop)).Space.State is null
+                ? Refusal.Unsupported($"the node on '{(await node.StatusAsync()).Name}' runs an earlier release. Upgrade all hosts first.")
+                : await RefusalAsync(pool, "does not have this command");
+        }
+    }
+
     /// <param name="lacks">What its release lacks, such as "has no quick takeover".</param>
     public static async Task<Refusal> RefusalAsync(IStoragePool pool, string lacks)
     {

@@ -54,9 +54,10 @@ static class TestDomain
     }
 
     public static async Task<TestTerm> LeadAsync(
-        MemoryLun lun, ulong epoch = 2, Func<bool>? holds = null, int host = 1, TimeProvider? clock = null, Func<ConfirmOutcome>? confirm = null)
+        MemoryLun lun, ulong epoch = 2, Func<bool>? holds = null, int host = 1, TimeProvider? clock = null, Func<ConfirmOutcome>? confirm = null,
+        ILun? all = null)
     {
-        var domain = await PoolDomain.OpenAsync(lun);
+        var domain = await PoolDomain.OpenAsync(all ?? lun);
         var fence = Fence(epoch, holds, clock, confirm);
         var counters = new PoolCounters();
         var start = await SpmTerm.BeginAsync(domain, fence, clock ?? TimeProvider.System, "test", counters);
@@ -110,7 +111,8 @@ sealed class TestTerm
         Creation = new VolumeCreation(
             term, maps, () => 1, imager, Removal, Work, GrowthPolicy.Default, new TestChoice(4711 + term.Fence.Epoch), TimeProvider.System, "test"); // not the uuids of the domain's own volumes, nor of a former term's
         Extension = new VolumeExtension(term, maps, () => 1, imager, WriterOfAsync);
-        Trim = new FreeSpaceTrim(term, maps, () => 1, imager, Removal, new TestChoice(815 + term.Fence.Epoch), TimeProvider.System, "test");
+        var scratch = new ScratchExtents(term, maps, () => 1, Removal, new TestChoice(815 + term.Fence.Epoch), TimeProvider.System, "test");
+        Trim = new FreeSpaceTrim(term, scratch, imager);
         Images = new ImageChanges(Work, imager, GrowthPolicy.Default);
         Recovery = new OperationRecovery(
             term.Journal, term.Fence, [new CreateRule(term, Removal, Images.TidyRolesAsync), new RemoveRule(term, Removal), new RemoveRule(term, Removal, OperationKind.RemoveWiped), new ExtendRawRule(term, maps, Extension), .. Images.Rules], TimeProvider.System, Notes);

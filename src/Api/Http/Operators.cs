@@ -45,7 +45,8 @@ static class Operators
             ExtendVolumeReply grown => (grown.Volume, null),
             _ => (VolumeOf(request), null),
         };
-        Note(history, http, Describe(request, alias), volume);
+        // A drain takes a request per batch; the last one stands for all.
+        Note(history, http, reply is DrainDeviceReply { MovedBytes: > 0 } ? null : Describe(request, alias), volume);
     }
 
     /// <param name="alias">Of its volume, if known.</param>
@@ -67,6 +68,9 @@ static class Operators
         SpaceRequest => "domain set: rules for space",
         GuardRequest { On: { } on } => $"domain guard {(on ? "on" : "off")}",
         AddDeviceRequest asked => $"domain add-device {Name(asked.Path)}",
+        ResizeDevicesRequest => "domain resize-device",
+        DrainDeviceRequest asked => $"domain drain-device {Name(asked.Device)}{(asked.Cancel ? " --cancel" : "")}",
+        RemoveDeviceRequest asked => $"domain remove-device {Name(asked.Device)}",
         TrimRequest { Device: 0, Extent: 0 } => "domain trim",
         GarbageRequest { Collect: true } => "domain garbage: collect",
         AddGrantRequest asked => $"access add {Name(asked.Name)} as {asked.Role}",

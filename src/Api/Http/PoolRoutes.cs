@@ -57,6 +57,10 @@ static class PoolRoutes
         new(Get, "/guard", Role.Viewer, () => new GuardRequest(null)),
         new(Post, "/guard", Role.Admin, (GuardRequest request) => request),
         new(Post, "/devices", Role.Admin, (AddDeviceRequest request) => request),
+        new(Post, "/devices/resize", Role.Admin, () => new ResizeDevicesRequest()),
+        new(Post, "/devices/drain", Role.Admin, (DrainDeviceRequest request) => request),
+        new(Post, "/devices/remove", Role.Admin, (RemoveDeviceRequest request) => request),
+        new(Post, "/devices/view", Role.Member, (DeviceViewRequest request) => request),
         // Whoever may activate a volume can have a silent host fenced; overriding that rule requires an admin.
         new(Post, "/hosts/{host}/fence", Role.Operator, (string host, FenceHostRequest request, HttpContext http) =>
             Access.Require(http, request.Force ? Role.Admin : Role.Operator, request with { Host = host })),

@@ -52,6 +52,9 @@ public sealed record VolumeTags(
     /// <summary>The tags of an LV whose creation has begun: nothing else may be known of it yet.</summary>
     public static readonly VolumeTags Created = new(null, null, null, Initializing: true, RemovalMark.None, []);
 
+    /// <summary>R43: the tag of the temporary volume to which the SPM of an epoch is copying extents of a volume.</summary>
+    public static string CopyOf(Guid volume, ulong epoch) => string.Create(CultureInfo.InvariantCulture, $"SPM_COPY_OF_{volume}_{epoch}");
+
     public static VolumeTags Finished(Guid image, Guid parent, int slot) => new(image, parent, slot, Initializing: false, RemovalMark.None, []);
 
     /// <summary>The same volume marked for removal; null when it has no image tag to carry the mark.</summary>

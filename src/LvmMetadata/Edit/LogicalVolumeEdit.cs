@@ -125,6 +125,41 @@ internal static class LogicalVolumeEdit
         return Make(volume, [.. kept], volume.Tags, Splice.Apply(volume.Text.Block, splices), extents * extentBytes);
     }
 
+    /// <summary>Replaces all segments with runs of the same total length. Adjacent runs are joined, as lvm2 does.</summary>
+    public static LogicalVolume Relocated(LogicalVolume volume, IEnumerable<ExtentRun> runs, ImmutableArray<PhysicalVolume> pvs)
+    {
+        List<LvSegment> segments = [];
+        foreach (var run in runs)
+        {
+            if (segments is [.., { Areas: [var area] } last] && (area.PvIndex, area.StartExtent + last.ExtentCount) == (run.PvIndex, run.Start))
+            {
+                segments[^1] = last with { ExtentCount = last.ExtentCount + run.Length };
+            }
+            else
+            {
+                segments.Add(NewSegment(segments is [] ? 0 : segments[^1].EndExtent, run, pvs));
+            }
+        }
+        var text = new ConfigWriter();
+        foreach (var (index, segment) in segments.Index())
+        {
+            LinearText.AppendSegment(text.Raw("\n"u8), index + 1, segment);
+        }
+
+        using var tree = Parse(volume, out var section);
+        var final = LastSection(tree, section);
+        List<Splice> splices = [NumberAt(tree, section, "segment_count"u8, segments.Count)];
+        for (var node = tree[section].FirstChild; node != 0; node = tree[node].Next)
+        {
+            if (tree.IsSection(node))
+            {
+                splices.Add(new Splice(tree[node].Lead, tree[node].End, node == final ? text.ToArray() : []));
+            }
+        }
+        splices.Sort(static (a, b) => a.Start.CompareTo(b.Start));
+        return Make(volume, [.. segments], volume.Tags, Splice.Apply(volume.Text.Block, splices), volume.SizeBytes);
+    }
+
     public static LvSegment NewSegment(long startExtent, ExtentRun run, ImmutableArray<PhysicalVolume> pvs) =>
         new(startExtent, run.Length, "striped", 1, 0, [new SegmentArea(run.PvIndex, pvs[run.PvIndex].SectionName, run.Start)]);
 

@@ -78,11 +78,13 @@ internal static class SkeletonEdit
         return skeleton with { Items = items.ToImmutable() };
     }
 
-    /// <summary>Physical volumes that became larger: two numbers of each, nothing else.</summary>
-    public static VolumeGroupSkeleton Grow(VolumeGroupSkeleton skeleton, ImmutableArray<PhysicalVolume> before, ImmutableArray<PhysicalVolume> after)
+    /// <summary>Physical volumes that grew, got another status, or leave the group.</summary>
+    public static VolumeGroupSkeleton Change(
+        VolumeGroupSkeleton skeleton, ImmutableArray<PhysicalVolume> before, ImmutableArray<PhysicalVolume> after,
+        ImmutableArray<LvmUuid> leaving)
     {
-        var grown = before.Where(pv => after[pv.Index].ExtentCount != pv.ExtentCount).Select(pv => after[pv.Index]).ToList();
-        if (grown.Count == 0)
+        var changed = after.Take(before.Length).Where(pv => !ReferenceEquals(pv, before[pv.Index]) || leaving.Contains(pv.Uuid)).ToList();
+        if (changed.Count == 0)
         {
             return skeleton;
         }
@@ -95,11 +97,23 @@ internal static class SkeletonEdit
         using var tree = parsed!;
         var section = tree.Find(ConfigTree.Root, "physical_volumes"u8);
         var splices = new List<Splice>();
-        foreach (var pv in grown)
+        foreach (var pv in changed)
         {
             var own = tree.Find(section, System.Text.Encoding.UTF8.GetBytes(pv.SectionName));
-            splices.Add(Number(tree, tree.Find(own, "dev_size"u8), pv.DeviceSizeBytes!.Value / 512));
-            splices.Add(Number(tree, tree.Find(own, "pe_count"u8), pv.ExtentCount));
+            if (leaving.Contains(pv.Uuid))
+            {
+                splices.Add(new Splice(tree[own].Lead, tree[own].End, []));
+                continue;
+            }
+            if (pv.Status != before[pv.Index].Status && tree[tree.Find(own, "status"u8)] is var status)
+            {
+                splices.Add(new Splice(status.Body, status.End, new ConfigWriter().QuotedList(pv.Status).ToArray()));
+            }
+            if (pv.ExtentCount != before[pv.Index].ExtentCount)
+            {
+                splices.Add(Number(tree, tree.Find(own, "dev_size"u8), pv.DeviceSizeBytes!.Value / 512));
+                splices.Add(Number(tree, tree.Find(own, "pe_count"u8), pv.ExtentCount));
+            }
         }
         splices.Sort(static (a, b) => a.Start.CompareTo(b.Start));
         items[index] = items[index] with { Bytes = Splice.Apply(items[index].Bytes, splices) };

@@ -9,6 +9,9 @@ public sealed partial class VolumeGroupDraft
     private readonly Func<PhysicalVolume, bool>? isSeen;
     private ImmutableArray<PhysicalVolume> pvs;
 
+    /// <summary>They keep their indexes until the batch is built.</summary>
+    private ImmutableArray<LvmUuid> leaving = [];
+
     /// <summary>As the batch leaves them.</summary>
     public ImmutableArray<PhysicalVolume> PhysicalVolumes => pvs;
 
@@ -44,13 +47,9 @@ public sealed partial class VolumeGroupDraft
     /// <param name="layout">With at least the extents that it has.</param>
     public EditOutcome GrowPhysicalVolume(LvmUuid id, PvExtents layout)
     {
-        if (From.WriteRefusal is { } refusal)
+        if (Changeable(id, out var pv) is { } refused)
         {
-            return new EditOutcome.Refused(refusal);
-        }
-        if (pvs.FirstOrDefault(one => one.Uuid == id) is not { } pv)
-        {
-            return new EditOutcome.NotFound($"{id}");
+            return refused;
         }
         if (pv.ExtentCount == layout.Count)
         {
@@ -64,6 +63,76 @@ public sealed partial class VolumeGroupDraft
         pvs = pvs.SetItem(pv.Index, pv with { DeviceSizeBytes = layout.DeviceBytes, ExtentCount = layout.Count });
         free = free.Release(new ExtentRun(pv.Index, pv.ExtentCount, layout.Count - pv.ExtentCount));
         return new EditOutcome.Done(layout.Count);
+    }
+
+    /// <summary>The batch removes a device, or changes whether one is allocatable.</summary>
+    public bool RetiresDevices => !leaving.IsEmpty || From.PhysicalVolumes.Any(pv => pv.IsAllocatable != pvs[pv.Index].IsAllocatable);
+
+    /// <summary>As <c>pvchange --allocatable</c>.</summary>
+    public EditOutcome SetAllocatable(LvmUuid id, bool isAllocatable)
+    {
+        if (Changeable(id, out var pv) is { } refused)
+        {
+            return refused;
+        }
+        if (pv.IsAllocatable == isAllocatable)
+        {
+            return new EditOutcome.AlreadyThere(pv.ExtentCount);
+        }
+        pvs = pvs.SetItem(pv.Index, pv with { Status = isAllocatable ? pv.Status.Add("ALLOCATABLE") : pv.Status.Remove("ALLOCATABLE") });
+        free = free.Offering(Offered(null));
+        return new EditOutcome.Done(pv.ExtentCount);
+    }
+
+    /// <summary>As <c>vgreduce</c>, for a device that is empty and not allocatable.</summary>
+    public EditOutcome RemovePhysicalVolume(LvmUuid id)
+    {
+        if ((Changeable(id, out var pv) ?? Uncountable()) is { } refused)
+        {
+            return refused;
+        }
+        if (pv.IsAllocatable || pvs.Length - leaving.Length == 1 || !free.Runs.Contains(new ExtentRun(pv.Index, 0, pv.ExtentCount)))
+        {
+            return new EditOutcome.Refused($"physical volume {pv.SectionName} is still in use");
+        }
+        leaving = leaving.Add(id);
+        return new EditOutcome.Done(0);
+    }
+
+    /// <summary>Puts the extents of another volume in the place of the end of one segment, and removes that other volume.</summary>
+    /// <param name="from">These extents become free.</param>
+    /// <param name="copy">A volume of one segment of the same length.</param>
+    public EditOutcome Relocate(string name, ExtentRun from, string copy)
+    {
+        if (Changeable(name, out var volume) is { } refused)
+        {
+            return refused;
+        }
+        var runs = volume.Runs.ToList();
+        var at = runs.FindIndex(run => run.PvIndex == from.PvIndex && run.End == from.End && run.Start <= from.Start);
+        if (at < 0 || Find(copy)?.Runs.ToList() is not [var to] || to.Length != from.Length || Remove(copy) is not EditOutcome.Done)
+        {
+            return new EditOutcome.Refused("the volume or its copy has changed in the meantime; try again");
+        }
+        runs[at] = runs[at] with { Length = from.Start - runs[at].Start };
+        runs.Insert(at + 1, to);
+        free = free.Take(to).Release(from);
+        Put(volume, LogicalVolumeEdit.Relocated(volume, runs.Where(run => run.Length > 0), pvs));
+        return new EditOutcome.Done(volume.ExtentCount);
+    }
+
+    private EditOutcome? Changeable(LvmUuid id, out PhysicalVolume pv)
+    {
+        pv = pvs.FirstOrDefault(one => one.Uuid == id && !leaving.Contains(id))!;
+        return From.WriteRefusal is { } refusal ? new EditOutcome.Refused(refusal) : pv is null ? new EditOutcome.NotFound($"{id}") : null;
+    }
+
+    /// <summary>Segments name their devices by index, and those shift when one leaves.</summary>
+    private static VolumeGroup Reparsed(VolumeGroup built)
+    {
+        var text = new byte[built.TextLength];
+        built.WriteText(text);
+        return VolumeGroup.TryParse(text, out var group) is { } problem ? throw new InvalidOperationException(problem) : group!;
     }
 
     private ImmutableArray<bool> Offered(Func<PhysicalVolume, bool>? also)

@@ -38,7 +38,8 @@ public sealed partial class VolumeGroupDraft
     /// <summary>The group this batch changes.</summary>
     public VolumeGroup From { get; }
 
-    public bool HasChanges => changes.Count > 0 || tags != From.Tags || pvs != From.PhysicalVolumes || owner != GroupOwner.Of(From);
+    public bool HasChanges =>
+        changes.Count > 0 || !leaving.IsEmpty || tags != From.Tags || pvs != From.PhysicalVolumes || owner != GroupOwner.Of(From);
 
     /// <summary>Every volume that is not as it was: before (null: new) and after (null: gone), those that are gone first.</summary>
     public IEnumerable<(LogicalVolume? Before, LogicalVolume? After)> Changes => changes
@@ -281,9 +282,10 @@ public sealed partial class VolumeGroupDraft
             : [.. tags.Where(tag => !EpochTag.Is(tag)), EpochTag.For(epoch)];
         var trailer = TrailerText.Format(when, description, host, From.Interior.Skeleton.ForeignTrailer.Span);
         var owned = SkeletonEdit.Own(From.Interior.Skeleton, GroupOwner.Of(From), owner);
-        var grown = SkeletonEdit.Add(SkeletonEdit.Grow(owned, From.PhysicalVolumes, pvs), pvs[From.PhysicalVolumes.Length..]);
+        var grown = SkeletonEdit.Add(SkeletonEdit.Change(owned, From.PhysicalVolumes, pvs, leaving), pvs[From.PhysicalVolumes.Length..]);
         var skeleton = SkeletonEdit.Stamp(grown, seqno, stamped == From.Tags ? null : stamped, isLastOfOurs ? null : epoch, trailer);
-        return new VolumeGroup(From.Interior with { Skeleton = skeleton, ByName = byName, Free = free, BlockBytes = blockBytes, Ids = ids })
+        var built = new VolumeGroup(
+            From.Interior with { Skeleton = skeleton, ByName = byName, Free = free, BlockBytes = blockBytes, Ids = ids })
         {
             Name = From.Name,
             Uuid = From.Uuid,
@@ -301,6 +303,7 @@ public sealed partial class VolumeGroupDraft
             Description = description,
             WriterHost = host,
         };
+        return leaving.IsEmpty ? built : Reparsed(built);
     }
 
     private LogicalVolume? BeforeOf(int ordinal)

@@ -72,6 +72,13 @@ public sealed class VolumeGroup
     /// <summary>Extents a new or growing volume may get: those of allocatable physical volumes that nothing uses.</summary>
     public long FreeExtents => Interior.Free.AllocatableExtents;
 
+    /// <summary>The extents of one physical volume that volumes use.</summary>
+    public long UsedExtentsOf(PhysicalVolume pv) =>
+        pv.ExtentCount - Interior.Free.Runs.Where(run => run.PvIndex == pv.Index).Sum(run => run.Length);
+
+    /// <summary>The byte of a physical volume at which its last extent ends.</summary>
+    public long EndOf(PhysicalVolume pv) => pv.ExtentStartBytes + (pv.ExtentCount * ExtentSizeBytes);
+
     /// <param name="text">The text as it lies on disk, with or without its closing NUL. Kept; must not change afterwards.</param>
     /// <param name="group">Null when the text is not a volume group that lvm2 would read.</param>
     /// <returns>What is wrong and where, or null.</returns>

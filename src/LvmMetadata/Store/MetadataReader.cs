@@ -39,6 +39,11 @@ public static class MetadataReader
             }
         }
         var best = CopyChoice.Choose(groups, reports, problems);
+        if (problems.Count > 0 && labels is [{ MetadataAreas: [_, var second] }, ..] && await PvScan.HasMovedAsync(pvs[0], second))
+        {
+            // R42: the copy was moved during this read, and its former place may be a volume's by now.
+            return await ReadAsync(pvs, notBelow, othersElsewhere);
+        }
         if (best is not null && notBelow is { } floor && best.Version < floor)
         {
             // R5: a device that answers with the past (a stale path, a restored snapshot) must not take back what was acknowledged.

@@ -200,8 +200,44 @@ public sealed class MetadataStore
     public async ValueTask<string?> ScrubAsync()
     {
         using var _ = Enter();
-        return await writer.FindForeignAsync(copies);
+        return await writer.FindForeignAsync(copies) ?? await FindMovedCopyAsync();
     }
+
+    /// <summary>R42: moves the second copy to the new end of the device that has both. The text stays as it is.</summary>
+    public async ValueTask<CommitOutcome> MoveCopyAsync(GrownPhysicalVolume device, IWriteGuard guard)
+    {
+        using var _ = Enter();
+        var read = await TryReadAsync(Current.Version);
+        if (Epoch != guard.Epoch || !IsSettled(read))
+        {
+            return new CommitOutcome.NotIssued("one of the metadata copies is not current; try again");
+        }
+        var why = "the term ended while the second metadata copy was being moved";
+        try
+        {
+            if (await device.WriteAsync(guard, (byte[])[.. read.Copies[0].Text.Span, 0]) && await guard.ConfirmTermAsync() is null
+                && IsSettled(read = await TryReadAsync(Current.Version)))
+            {
+                copies = MetadataCopy.From(pvs, read);
+                return new CommitOutcome.Committed(Current);
+            }
+        }
+        catch (IOException failure)
+        {
+            why = failure.Message;
+        }
+        // R6: the label may name either place.
+        (poisonedEpoch, Epoch) = (guard.Epoch, null);
+        return new CommitOutcome.Unknown(why);
+    }
+
+    private bool IsSettled(VolumeGroupRead read) =>
+        read is { Copies: [{ State: CopyState.Current }, { State: CopyState.Current }] } && read.Group?.Version == Current.Version;
+
+    /// <summary>R42: a former SPM's label may land late, but only on a device that has grown beyond its last copy.</summary>
+    private async ValueTask<string?> FindMovedCopyAsync() =>
+        copies is [.., var last] && last.Area.OffsetBytes + last.Area.SizeBytes < last.Pv.SizeBytes
+        && await PvScan.HasMovedAsync(last.Pv, last.Area) ? $"{last.Where}: the label no longer names this area" : null;
 
     private async ValueTask<TakeOverOutcome> RollForwardAsync(
         VolumeGroupRead read, VolumeGroup from, uint seqno, IWriteGuard guard, string description, bool isFirst,

@@ -112,6 +112,22 @@ public sealed class NewPhysicalVolume
         }
     }
 
+    /// <summary>As <c>pvremove</c>: erases the label, the headers and the note. The extents keep their contents.</summary>
+    /// <exception cref="IOException">The device failed, or the guard has closed.</exception>
+    public static async ValueTask EraseAsync(IPvArea pv, LvmUuid uuid, IWriteGuard guard)
+    {
+        if (await ReadLabelAsync(pv) is not { } label || label.PvUuid != uuid)
+        {
+            return;
+        }
+        var zeros = DiskMemory.Allocate(NoteAt + NoteBytes);
+        foreach (var offset in label.MetadataAreas.Select(area => area.OffsetBytes).Prepend(0).Where(at => at <= pv.SizeBytes - zeros.Length))
+        {
+            await (guard.Issue(() => pv.WriteAsync(offset, zeros)) ?? throw new IOException("the lease's deadline has passed"));
+        }
+        await pv.FlushAsync();
+    }
+
     /// <returns>The label of a device, null when there is none that can be believed.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<PvLabel?> ReadLabelAsync(IPvArea pv) => (await PvScan.ReadLabelAsync(pv)).Label;

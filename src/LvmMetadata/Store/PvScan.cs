@@ -19,6 +19,10 @@ internal static class PvScan
         return found;
     }
 
+    /// <summary>Whether the label now names other metadata areas than this one.</summary>
+    public static async ValueTask<bool> HasMovedAsync(IPvArea pv, DiskArea area) =>
+        (await ReadLabelAsync(pv)).Label is { } label && !label.MetadataAreas.Contains(area);
+
     private static (PvLabel? Label, string Problem) Find(IPvArea pv, ReadOnlySpan<byte> head)
     {
         var problem = $"{pv.Name}: no LVM2 label in sectors 0 to 3";

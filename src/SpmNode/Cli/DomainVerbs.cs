@@ -17,7 +17,8 @@ static class DomainVerbs
 
     public static Command Create() => new("domain", "Storage domains")
     {
-        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"), Info(), SpaceVerb.Create(),
+        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"),
+        DrainDeviceVerbs.Drain(), DrainDeviceVerbs.Remove(), Info(), SpaceVerb.Create(),
         GuardVerb.Create(), Check(), GarbageVerb.Create(), TrimVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
         DomainList.Create(), AttachVerb.Create(), DetachVerb.Create(), DrainVerb.Create(),
     };
@@ -26,10 +27,11 @@ static class DomainVerbs
     {
         var path = new Argument<string>("device")
         {
-            Description = "an empty LUN; with --url, its path on the SPM's host, whose node must have been started with it (--device)",
+            Description = "an empty LUN; with --url, wwid:NAME or its path on the SPM's host",
         };
         var (where, url, wait) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.Wait());
-        var command = new Command("add-device", "Add an empty LUN to a domain.") { path, where, url, wait, sectorSize, json };
+        var force = new Option<bool>("--force") { Description = "add it even if a running host does not see it" };
+        var command = new Command("add-device", "Add an empty LUN to a domain.") { path, force, where, url, wait, sectorSize, json };
         command.SetAction(async parsed =>
         {
             var target = CommonOptions.Target(parsed, where, url);
@@ -40,7 +42,7 @@ static class DomainVerbs
             }
             var device = DomainAddress.FullName(parsed.GetValue(path)!);
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait, [device]);
-            var reply = await pool.AskAsync(new AddDeviceRequest(device));
+            var reply = await pool.AskAsync(new AddDeviceRequest(device, parsed.GetValue(force)));
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);
@@ -48,8 +50,7 @@ static class DomainVerbs
             }
             Console.WriteLine($"{reply.Path} {(reply.Added ? "added" : "already belongs to the domain")}: "
                 + $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}");
-            Console.WriteLine("Connect this LUN to every host of the pool. "
-                + "Each node looks for it at the same path and at the paths in its --device option.");
+            Console.WriteLine("Connect this LUN to every host of the pool, and hide it from lvm2 there with 'spm host setup'.");
         });
         return command;
     }
@@ -135,7 +136,8 @@ static class DomainVerbs
             ["failover", $"at most {reply.FailoverBoundSeconds:0.#} s after an SPM crash"
                 + (reply.Space.Takeover is null ? "" : "; extends resume earlier")],
             .. (reply.Devices ?? []).Select(device => new[] { "device",
-                $"{device.Path}, {SizeText.Format(device.Bytes)}{(device.Seen ? "" : ", not visible on this host")}" }),
+                $"{device.Path}, {SizeText.Format(device.Bytes)}{(device.Seen ? "" : ", not visible on this host")}"
+                + (device.Draining ? $", draining: {SizeText.Format(device.UsedBytes ?? 0)} left" : "") }),
             .. (reply.Larger ?? []).Select(device => new[] { "resize",
                 $"{device.Path} can grow by {SizeText.Format(device.Bytes)}: run 'spm domain resize-device'" }),
             ["metadata", isFile ? $"epoch {reply.Epoch}" : $"epoch {reply.Epoch}, seqno {reply.Seqno}, two copies"],

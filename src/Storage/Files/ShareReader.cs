@@ -36,7 +36,11 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(Task<GuardReply> (GuardRequest _) => throw Unsupported.Guard)
         .On(Task<FenceHostReply> (FenceHostRequest _) => throw Unsupported.Fence)
         .On(Task<TrimReply> (TrimRequest _) => throw Unsupported.Trim)
-        .On(Task<AddDeviceReply> (AddDeviceRequest _) => throw Unsupported.Device);
+        .On(Task<AddDeviceReply> (AddDeviceRequest _) => throw Unsupported.Device)
+        .On(Task<IReadOnlyList<ResizeDeviceReply>> (ResizeDevicesRequest _) => throw Unsupported.Device)
+        .On(Task<DrainDeviceReply> (DrainDeviceRequest _) => throw Unsupported.Device)
+        .On(Task<RemoveDeviceReply> (RemoveDeviceRequest _) => throw Unsupported.Device)
+        .On(Task<DeviceViewReply> (DeviceViewRequest _) => throw Unsupported.Device);
 
     static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
     {

@@ -8,6 +8,15 @@ sealed class VolumeLocks
 
     readonly Dictionary<Guid, int> taken = [];
 
+    /// <summary>The volumes that some work is using now.</summary>
+    public IReadOnlyList<Guid> Busy()
+    {
+        lock (taken)
+        {
+            return [.. taken.Keys];
+        }
+    }
+
     /// <exception cref="Refusal">Other work has one of them; nothing is taken then.</exception>
     public IDisposable Take(IEnumerable<Guid> volumes) => Take(volumes, exclusive: true);
 

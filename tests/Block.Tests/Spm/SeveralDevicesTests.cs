@@ -11,6 +11,7 @@ using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.Storage.Block.Spm.Terms;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.VolumeOps.Terms;

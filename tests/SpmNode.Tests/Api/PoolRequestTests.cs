@@ -25,6 +25,7 @@ public sealed class PoolRequestTests
         new VolumeChange.Set("d", "illegal", true) { Volume = Odd }, new ArrivalRequest("http://there", Odd, Id, $"spm1.{new string('A', 43)}.1.{new string('A', 43)}"), new SpaceRequest(300, 5, 1024, 80),
         new GuardRequest(null), new GuardRequest(true), new AddDeviceRequest("/dev/x"), new GarbageRequest(false), new GarbageRequest(true),
         new FenceHostRequest(Force: true) { Host = Odd }, new ForgetHostRequest(Odd), new TrimRequest(1, 80),
+        new ResizeDevicesRequest(), new DrainDeviceRequest(Odd, true), new RemoveDeviceRequest(Odd), new DeviceViewRequest("pv", Odd),
         new GetDomainRequest(), new CheckDomainRequest(), new ListLeasesRequest(), new ShowLeasesRequest(), new CreateLeaseRequest("a.b", Id), new RebuildLeasesRequest(),
         new ListGrantsRequest(), new AuthorityRequest(), new AddGrantRequest(Odd, "viewer", new string('A', 64), new DateTimeOffset(2027, 1, 31, 8, 0, 0, TimeSpan.Zero), "anybody"),
         new RemoveGrantRequest(Odd), new RemoveGrantRequest(Odd, "mover"),

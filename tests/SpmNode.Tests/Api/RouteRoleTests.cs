@@ -86,6 +86,10 @@ public sealed class RouteRoleTests
         Admin DELETE /v1/hosts/{host}
         Admin POST /v1/devices
         Admin POST /v1/domain/trim
+        Admin POST /v1/devices/resize
+        Admin POST /v1/devices/drain
+        Admin POST /v1/devices/remove
+        Member POST /v1/devices/view
         Admin POST /v1/space
         Admin POST /v1/guard
         Admin POST /v1/garbage/collect

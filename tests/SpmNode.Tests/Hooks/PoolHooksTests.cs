@@ -111,6 +111,7 @@ public sealed class PoolHooksTests
             typeof(RebuildLeasesRequest), typeof(AddGrantRequest), typeof(RemoveGrantRequest), typeof(ArrivalRequest),
             typeof(ReplicaRequest),
             typeof(FenceHostRequest), typeof(ForgetHostRequest), typeof(TrimRequest),
+            typeof(ResizeDevicesRequest), typeof(DrainDeviceRequest), typeof(RemoveDeviceRequest), typeof(DeviceViewRequest),
             // The guest's node tells of the whole task.
             .. typeof(LiveStep).GetNestedTypes(),
         ];

@@ -22,6 +22,7 @@ sealed partial class VolumeActivator
             else
             {
                 var view = there.ReadOnly ? await RaiseAsync(there, alone) : await LunReader.ViewAsync(domain);
+                await FollowAsync(there, view.Group);
                 await there.Export.TurnAsync(readOnly, SizeOf(view.Find($"{volume}"), view.Group));
             }
             active[volume] = there with { ReadOnly = readOnly };
@@ -61,6 +62,8 @@ sealed partial class VolumeActivator
             await RefuseOthersAsync(there, alone);
             var view = await LunReader.SettledViewAsync(domain, clock);
             var volume = GuestDisk.Usable(view.Find($"{there.Volume}"), readOnly: alone, view.Volumes);
+            RefuseRelocating(view.Group, there.Volume);
+            await FollowAsync(there, view.Group);
             if (volume.Slot!.Format == VolumeFormat.Cow && await there.Export.GrowAsync(TableOf(view, there.Volume)) is GrowOutcome.Refused refused)
             {
                 throw Refusal.Unavailable(refused.Message);

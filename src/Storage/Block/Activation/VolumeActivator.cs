@@ -173,6 +173,10 @@ sealed partial class VolumeActivator(
             {
                 throw Refusal.Conflict($"volume {volume.Name} moved to another slot while it was being activated; try again.");
             }
+            if (!readOnly)
+            {
+                RefuseRelocating(view.Group, now.Uuid);
+            }
             // Behind the entry: the slot is this volume's as long as that stands there.
             lease = await LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
@@ -330,6 +334,7 @@ sealed partial class VolumeActivator(
                     + "Stop the program that has it open, then activate the volume again.");
             }
             table = isCutShort ? new SegmentTable(table.Locate(0, size), table.Epoch, table.Seqno) : table;
+            await (again && IsDraining(group) ? mapped.RelocateAsync(group, lv, table) : Task.CompletedTask);
             var map = await mapped.OpenAsync(
                 group, lv, table, size, readOnly, isThin: isManaged || volume.Slot is { Format: VolumeFormat.Cow },
                 new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table), mayTurn);

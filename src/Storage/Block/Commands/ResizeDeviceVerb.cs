@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Storage.Block.Kernel;
@@ -12,24 +13,30 @@ static class ResizeDeviceVerb
 {
     public static Command Create()
     {
-        var lun = new Option<string>("--lun", "--domain")
-        {
-            Description = "the domain's first LUN: a block device, a file used as one, or wwid:NAME",
-            Required = true,
-        };
+        var (lun, url) = (CommonOptions.Lun(), CommonOptions.Url());
         var devices = CommonOptions.Devices(
             "location of the domain's other LUNs, if they are no longer at the path under which they were added");
         var (sectorSize, json) = (CommonOptions.SectorSize(), CommonOptions.Json());
-        var command = new Command("resize-device", "Use the new space on LUNs that have grown. Stop every node first.")
-            { lun, devices, sectorSize, json };
+        var command = new Command("resize-device", "Use the new space on LUNs that have grown.")
+            { lun, url, devices, sectorSize, json };
         command.SetAction(async (parsed, stop) =>
         {
-            DomainAddress.RefuseDirectory(parsed.GetValue(lun)!,
-                "has no devices of its own: grow the file system, and the domain can use the space immediately");
-            var reply = await OfflineResize.RunAsync(
-                () => LunAccess.OpenLun(
-                    parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
-                CommandPorts.Offline(), stop);
+            IReadOnlyList<ResizeDeviceReply> reply;
+            var target = CommonOptions.Target(parsed, lun, url);
+            if (target.Lun is { } path)
+            {
+                DomainAddress.RefuseDirectory(path,
+                    "has no devices of its own: grow the file system, and the domain can use the space immediately");
+                Failures.AdviseOnConflict("While nodes run, send the command to one of them: use --url instead of --domain.");
+                reply = await OfflineResize.RunAsync(
+                    () => LunAccess.OpenLun(path, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
+                    CommandPorts.Offline(), stop);
+            }
+            else
+            {
+                await using var node = TokenClient.OfUser(target.Url!);
+                reply = await EarlierSpm.AskAsync(node, new ResizeDevicesRequest(), stop);
+            }
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);

@@ -10,8 +10,20 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <param name="latest">The newest group that was read.</param>
 sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 {
+    public const string RescanAdvice = "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME')";
+
     /// <summary>Physical volumes whose extents this host can use.</summary>
-    public IReadOnlyList<string> Seen => [.. lun.Others.Seen.Append(first).Select(pv => pv.ToString())];
+    public IReadOnlyList<string> Seen =>
+        [.. lun.Others.Seen.Append(first).Except(Short().Select(pv => pv.Uuid)).Select(pv => pv.ToString())];
+
+    /// <summary>Devices that were enlarged, and that this host still sees at their old size.</summary>
+    public IEnumerable<PhysicalVolume> Short() => latest().PhysicalVolumes.Where(pv => SizeOf(pv) < latest().EndOf(pv));
+
+    /// <returns>Null when this host does not see it.</returns>
+    public long? SizeOf(PhysicalVolume pv) => Data(pv.Uuid)?.SizeBytes;
+
+    /// <summary>Where this host has it, or else where it was last seen.</summary>
+    public string PathOf(PhysicalVolume pv) => pv.Index == 0 ? lun.Path : lun.Others.Metadata(pv.Uuid)?.Name ?? pv.DeviceHint;
 
     public bool Sees(PhysicalVolume pv) => Data(pv.Uuid) is not null;
 
@@ -54,7 +66,8 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
         : throw Refusal.Damaged($"volume {volume}: '{segment.PvUuid}' is not the uuid of a device.");
 
     VolumeSegment Segment(string volume, LvmUuid pv, long offset, long length) => Data(pv) is { } device
-        ? new VolumeSegment(device, offset, length)
+        ? offset + length <= device.SizeBytes ? new VolumeSegment(device, offset, length) : throw Refusal.Conflict(
+            $"volume {volume} extends beyond the end of {device.Name}, which this host sees at its old size. {RescanAdvice}.")
         : throw NotSeen($"volume {volume}", latest().PhysicalVolumes.FirstOrDefault(one => one.Uuid == pv) is { } known ? Describe(known) : $"device {pv}");
 
     IDataDevice? Data(LvmUuid pv) => pv == first ? lun.Data : lun.Others.Data(pv);

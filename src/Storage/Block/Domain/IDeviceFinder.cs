@@ -10,4 +10,10 @@ interface IDeviceFinder
 
     /// <exception cref="Refusal">It cannot be used, or was not given.</exception>
     ILun Open(string path);
+
+    /// <summary>udev's link for the device's WWID, which is the same on every host; otherwise the path itself.</summary>
+    string SharedNameOf(string path) => path;
+
+    /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
+    bool IsSame(string typed, string path) => typed == path;
 }

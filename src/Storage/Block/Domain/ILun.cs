@@ -11,4 +11,7 @@ public interface ILun : IControlDevice
 
     /// <summary>The domain's other devices; contents of volumes may lie there.</summary>
     IOtherDevices Others => NoOtherDevices.Instance;
+
+    /// <summary>Follows the devices that have grown.</summary>
+    Task RefreshSizeAsync() => Task.CompletedTask;
 }

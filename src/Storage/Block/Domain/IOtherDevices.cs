@@ -24,12 +24,26 @@ public interface IOtherDevices
     /// <exception cref="Refusal">It cannot be used, or was not given.</exception>
     ILun Open(string path);
 
+    /// <summary>The path under which other hosts are most likely to find a device.</summary>
+    string SharedNameOf(string path) => path;
+
+    /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
+    bool IsSame(string typed, string path) => typed == path;
+
     /// <summary>From here on it is one of the domain's devices, unless that is open already.</summary>
     /// <exception cref="Refusal">R7: writes of a former life of this host have not returned from it.</exception>
     void Join(LvmUuid pv, ILun device);
 
     /// <summary>Closes what <see cref="Open"/> gave, unless it has become one of the domain's devices.</summary>
     void Release(ILun device);
+
+    /// <summary>Opens the device with this label for the caller alone, whether it is one of the domain's or not.</summary>
+    Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint) => Task.FromResult<(ILun?, string)>((null, ""));
+
+    /// <summary>Closes a device that no volume uses, so that it can be unmapped from this host.</summary>
+    void Leave(LvmUuid pv)
+    {
+    }
 }
 
 /// <summary>A LUN that is opened alone.</summary>

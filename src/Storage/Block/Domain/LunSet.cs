@@ -24,6 +24,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     Task looking = Task.CompletedTask;
     long lookingSince;
     bool closed;
+    VolumeGroup? newest;
 
     public string Path => first.Path;
 
@@ -86,8 +87,35 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
 
     public Task WhenAllWritesReturnedAsync() => Task.WhenAll(others.Values.Prepend(first).Select(lun => lun.WhenAllWritesReturnedAsync()));
 
+    public Task RefreshSizeAsync()
+    {
+        lock (guard)
+        {
+            // The operator may just have connected what was missing.
+            missing.Clear();
+            return closed ? Task.CompletedTask : Task.WhenAll(others.Values.Prepend(first).Select(lun => lun.RefreshSizeAsync()));
+        }
+    }
+
+    public Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint) => finder.FindAsync(pv, hint);
+
+    public void Leave(LvmUuid pv)
+    {
+        lock (guard)
+        {
+            var device = others.GetValueOrDefault(pv);
+            others = others.Remove(pv);
+            device?.Dispose();
+        }
+    }
+
     public async ValueTask LookAsync(VolumeGroup group)
     {
+        CloseRemoved(group);
+        if (group.PhysicalVolumes.Any(pv => (pv.Index == 0 ? first : others.GetValueOrDefault(pv.Uuid))?.SizeBytes < group.EndOf(pv)))
+        {
+            await RefreshSizeAsync();
+        }
         if (!Wanted(group).Any())
         {
             return;
@@ -110,6 +138,10 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     }
 
     public ILun Open(string path) => others.Values.FirstOrDefault(lun => lun.Path == path) ?? finder.Open(path);
+
+    public string SharedNameOf(string path) => finder.SharedNameOf(path);
+
+    public bool IsSame(string typed, string path) => finder.IsSame(typed, path);
 
     public void Join(LvmUuid pv, ILun device)
     {
@@ -157,6 +189,26 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
             {
                 lun.Dispose();
             }
+        }
+    }
+
+    void CloseRemoved(VolumeGroup group)
+    {
+        lock (guard)
+        {
+            if (newest is not null && group.Version <= newest.Version)
+            {
+                return;
+            }
+            // R22: what another program has removed may still be in use here.
+            foreach (var pv in group.HasTripwire ? newest?.PhysicalVolumes ?? [] : [])
+            {
+                if (!group.PhysicalVolumes.Any(kept => kept.Uuid == pv.Uuid))
+                {
+                    Leave(pv.Uuid);
+                }
+            }
+            newest = group;
         }
     }
 

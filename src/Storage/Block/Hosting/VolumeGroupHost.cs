@@ -4,6 +4,7 @@ using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain.Paths;
+using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Terms;
 
@@ -25,6 +26,9 @@ sealed class VolumeGroupHost(
     /// <summary>Null where no host can be fenced.</summary>
     public IHostFence? Power { get; init; }
 
+    /// <summary>Asks the node at an address; null where there is no network.</summary>
+    public Func<string, DeviceViewRequest, Task<DeviceViewReply>>? AskHost { get; init; }
+
     public IReadOnlyList<MultipathReply>? Multipaths => Paths?.Current.Select(device => device.Describe()).ToList();
     public GuestService Guests => guests;
 
@@ -33,6 +37,7 @@ sealed class VolumeGroupHost(
     public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains);
 
     public RequestHandlers Reading => field ??= LunReader.HandlersOf(() => LunReader.ViewAsync(domain), () => Task.FromResult(domain), () => domain.Lun)
+        .On((DeviceViewRequest asked) => ViewAsync(null, asked))
         .On((GetVolumeRequest asked) => GetVolumeAsync(asked.Volume));
 
     public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(Describe)];
@@ -42,6 +47,8 @@ sealed class VolumeGroupHost(
         .. domain.Devices.Missing().Select(device => new WarningReply(
             WarningReply.Bad, $"{device} of the domain is not visible to this host: volumes stored on it cannot be used here, "
                 + "and no space is allocated on it")),
+        .. domain.Devices.Short().Select(pv => new WarningReply(WarningReply.Bad,
+            $"{domain.Devices.PathOf(pv)} was enlarged, but this host still sees its old size. {DomainDevices.RescanAdvice}")),
         .. Paths?.Warnings ?? [],
     ];
 
@@ -52,7 +59,7 @@ sealed class VolumeGroupHost(
     public void Begun() => takeover.Begun();
 
     public ILeadingPool PoolOf(ITerm term) =>
-        new BlockStoragePool((SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power);
+        new BlockStoragePool((SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync);
 
     public async Task RestoreAsync()
     {
@@ -108,6 +115,9 @@ sealed class VolumeGroupHost(
         guests.Grew(new(domain.Uuid, active.Volume), active.Export.AllocatedBytes);
         return reply;
     }
+
+    Task<DeviceViewReply> ViewAsync(string? url, DeviceViewRequest request) =>
+        url is null ? new OwnDeviceView(domain, membership, activator).ReportAsync(request) : AskHost!(url, request);
 
     async Task<VolumeReply> GetVolumeAsync(string reference)
     {

@@ -23,6 +23,8 @@ static class VolumeGroupParts
     /// <summary>An agent is run three times.</summary>
     static readonly TimeSpan FenceLimit = 3 * FenceAgents.Limit;
 
+    static readonly TimeSpan ViewLimit = TimeSpan.FromSeconds(15);
+
     public static KindParts Create(NodeParts node, PoolDomain domain)
     {
         var (options, membership, metrics, history, log) = (node.Options, node.Membership, node.Metrics, node.History, node.Log);
@@ -30,6 +32,7 @@ static class VolumeGroupParts
         var way = new GuestPath(options, domain.Uuid, isBlockDevice: domain.Lun.Data.Number is not null, log);
         var mapped = way.Maps;
         var members = new MemberClients(FenceLimit, node.Peers.Members, options.InsecureListen);
+        var viewers = new MemberClients(ViewLimit, node.Peers.Members, options.InsecureListen);
         var fences = new FenceRequests(
             membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
@@ -68,6 +71,7 @@ static class VolumeGroupParts
             Counters(node, domain, space), log)
         {
             Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members),
+            AskHost = (url, request) => viewers.At(url).AskAsync(request),
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Setup;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 
@@ -8,6 +9,8 @@ namespace OvirtSpm.Storage.Block.Kernel;
 /// <param name="first">The domain's first LUN, which is none of them.</param>
 sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOnly, int? sectorSize) : IDeviceFinder
 {
+    static readonly string[] WwidLinks = ["dm-uuid-mpath-", "wwn-", "scsi-3", "nvme-eui.", "nvme-uuid."];
+
     /// <summary>Other devices of the domain, by the path they were opened under.</summary>
     readonly ConcurrentDictionary<string, bool> used = [];
 
@@ -54,11 +57,12 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
     public ILun Open(string path)
     {
         var wanted = Path.GetFullPath(new LunByWwid().PathOf(path));
-        if (!Paths().Any(one => Path.GetFullPath(one) == wanted))
+        if (!Paths().Any(one => Path.GetFullPath(one) == wanted) && new LunByWwid().NameOf(wanted) is null)
         {
-            throw Refusal.Conflict($"{path} is not one of the devices configured on this host. Start its node with --device {path}.");
+            throw Refusal.Conflict(
+                $"{path} has no WWID and is not one of the devices configured on this host. Start its node with --device {path}.");
         }
-        foreach (var other in used.Keys.Append(first))
+        foreach (var other in used.Keys.Where(other => other != wanted).Append(first))
         {
             if (new DeviceStack().Overlap(wanted, other) is { } cycle)
             {
@@ -71,6 +75,12 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         used[wanted] = true;
         return opened;
     }
+
+    public string SharedNameOf(string path) => new LunByWwid().NameOf(path) is null ? path : LvmFolder.NamesOf(path).Stable
+        .FirstOrDefault(name => WwidLinks.Any(link => name.StartsWith($"/dev/disk/by-id/{link}", StringComparison.Ordinal)), path);
+
+    public bool IsSame(string typed, string path) => new LunByWwid().PathOf(typed) is var given
+        && (given == path || File.Exists(given) && File.Exists(path) && DeviceOpening.IdentityOf(given) == DeviceOpening.IdentityOf(path));
 
     IEnumerable<string> Paths() => given.SelectMany(Expand);
 

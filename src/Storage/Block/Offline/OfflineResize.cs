@@ -1,5 +1,6 @@
 using OvirtSpm.Formats;
 using OvirtSpm.Node.Offline;
+using OvirtSpm.Storage.Block.Spm.Devices;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
@@ -8,11 +9,11 @@ namespace OvirtSpm.Storage.Block.Offline;
 /// The end of each device moves, and what the second metadata area lay on is given away afterwards: a write of a former SPM that is still on its
 /// way to it would land in a volume. So every host id has to be given back in order (R8), a host that is merely proven dead is none (R6).
 /// One that an operator has confirmed dead is (R11).
-/// First as any SPM, so that both copies are current and nothing is open. If the old place were never given away, none of this would be needed.
+/// First as any SPM, so that both copies are current and nothing is open.
 /// </remarks>
 static class OfflineResize
 {
-    const string What = "no device was resized";
+    const string What = DeviceGrowth.What;
 
     /// <param name="open">The same LUN, opened anew: each part holds its own locks and gives them back.</param>
     /// <returns>What every device has now.</returns>
@@ -22,7 +23,7 @@ static class OfflineResize
         using (var lun = open())
         {
             var domain = await PoolDomain.OpenAsync(lun);
-            await PrepareAsync(lun, domain, domain.Group);
+            await DeviceGrowth.PrepareAsync(lun, domain, domain.Group);
             await new DomainUse(domain, ports.BootClock).RefuseWhenUsedAsync(What, wait: false, stop, mayWait: false);
             await using var ended = await OfflineStoragePool.LeadAsync(lun, ports, wait: false, stop);
         }
@@ -44,7 +45,7 @@ static class OfflineResize
     {
         var read = await lun.ReadGroupAsync();
         var group = read.Group ?? throw Refusal.Damaged($"{lun.Path}: {What}: the volume group cannot be read: {read.Problem}");
-        var grown = await PrepareAsync(lun, domain, group);
+        var grown = await DeviceGrowth.PrepareAsync(lun, domain, group);
         if (grown.Count > 0 && (read.UsedCopies != 2 || read.Copies.Any(copy => copy.State is not (CopyState.Current or CopyState.Ignored))))
         {
             // What becomes the new copy has to be what every reader takes.
@@ -69,7 +70,8 @@ static class OfflineResize
             {
                 throw Refusal.Damaged($"{lun.Path}: {What}: {((OpenOutcome.Refused)opened).Reason}.");
             }
-            var outcome = await store.TakeOverAsync(fence, domain.Seen.Known, ForeignTextCheck.Lost, found => domain.Journal.NothingOpenAsync(domain, found, fence, draft => Grow(draft, grown)));
+            var outcome = await store.TakeOverAsync(fence, domain.Seen.Known, ForeignTextCheck.Lost, found =>
+                domain.Journal.NothingOpenAsync(domain, found, fence, draft => DeviceGrowth.Grow(draft, grown)));
             switch (outcome)
             {
                 case TakeOverOutcome.TakenOver taken:
@@ -86,57 +88,6 @@ static class OfflineResize
                     throw Refusal.Conflict($"{lun.Path}: {What}: {outcome}.");
             }
         }
-        return new Led<IReadOnlyList<ResizeDeviceReply>>.Done([.. group.PhysicalVolumes.Select(pv => new ResizeDeviceReply(
-            pv.Index == 0 ? lun.Path : pv.DeviceHint, pv.Uuid.ToString(), before[pv.Index].ExtentCount * group.ExtentSizeBytes, pv.ExtentCount * group.ExtentSizeBytes))]);
-    }
-
-    /// <exception cref="Refusal">A device is smaller than its extents, is not seen, or cannot be taken as it is.</exception>
-    static async Task<List<(int Index, GrownPhysicalVolume Device)>> PrepareAsync(ILun lun, PoolDomain domain, VolumeGroup group)
-    {
-        var grown = new List<(int, GrownPhysicalVolume)>();
-        foreach (var pv in group.PhysicalVolumes)
-        {
-            if ((pv.Index == 0 ? lun.Metadata : lun.Others.Metadata(pv.Uuid)) is not { } device)
-            {
-                throw Refusal.Conflict($"{lun.Path}: {What}: {domain.Devices.Missing().FirstOrDefault() ?? pv.SectionName} is not visible "
-                    + "on this host. Connect it, or specify its path with --device.");
-            }
-            var (found, problem) = await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes);
-            if (problem is not null)
-            {
-                throw Refusal.Conflict($"{lun.Path}: {What}: {problem}. Nothing was written.");
-            }
-            if (found is not null)
-            {
-                grown.Add((pv.Index, found));
-            }
-        }
-        return grown;
-    }
-
-    /// <summary>The extents and what the domain's tags say of them, in one commit.</summary>
-    static string? Grow(VolumeGroupDraft draft, IReadOnlyList<(int Index, GrownPhysicalVolume Device)> grown)
-    {
-        if (DomainMetadata.TryParse(draft.Tags, out var before, out var where) is var error && error != DomainError.None)
-        {
-            return $"the domain's description in the tags is not valid: {Explanation.Of(error, where)}";
-        }
-        foreach (var (_, device) in grown)
-        {
-            if (draft.GrowPhysicalVolume(device.Uuid, device.Extents) is var outcome and not (EditOutcome.Done or EditOutcome.AlreadyThere))
-            {
-                return $"device {device.Uuid} cannot be enlarged: {outcome}";
-            }
-        }
-        var sizes = draft.PhysicalVolumes.ToDictionary(pv => pv.Uuid.ToString(), pv => pv.ExtentCount);
-        var offset = 0L;
-        var entries = new List<PhysicalVolumeEntry>();
-        foreach (var entry in before!.PhysicalVolumes)
-        {
-            entries.Add(entry with { ExtentCount = sizes.GetValueOrDefault(entry.Uuid, entry.ExtentCount), MapOffset = offset });
-            offset += entries[^1].ExtentCount;
-        }
-        var (old, tags) = (before.ToTags(), (before with { PhysicalVolumes = new EquatableList<PhysicalVolumeEntry>([.. entries]) }).ToTags());
-        return draft.ReplaceVgTags(old, tags) is EditOutcome.Refused refused ? refused.Reason : null;
+        return new Led<IReadOnlyList<ResizeDeviceReply>>.Done(DeviceGrowth.Describe(lun, before, group));
     }
 }

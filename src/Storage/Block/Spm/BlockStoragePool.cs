@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.Storage.Block.Spm.Garbage;
 using OvirtSpm.Storage.Block.Spm.Images;
 using OvirtSpm.Storage.Block.Spm.Recovery;
@@ -25,16 +26,16 @@ sealed class BlockStoragePool : LeadingPool
     readonly DiskRemoval disks;
     readonly ILogger log;
     readonly TimeProvider clock;
+    readonly SemaphoreSlim changingDevices = new(1);
     volatile SeenSpace? space;
     volatile SeenWarnings? warnings;
 
     public BlockStoragePool(
         SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock,
-        PoolCounters counters, ILogger log, IHostFence? power = null)
+        PoolCounters counters, ILogger log, IHostFence? power = null, AskForView? askForView = null)
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
-        var devices = new DeviceAddition(term, choice);
         removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync, (what, bytes) => new WorkProgress(what, bytes, clock, log.Say).Add);
         work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal);
         disks = new DiskRemoval(work, RemoveAsync);
@@ -58,7 +59,10 @@ sealed class BlockStoragePool : LeadingPool
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
         var fencing = new HostFencing(term, membership, power, counters, clock);
         var hosts = new HostRemoval(membership, term.Fence, async host => !(await StoredActivations.ReadAsync(term.Domain, host)).IsIdle);
-        var trim = new FreeSpaceTrim(term, maps, () => membership.Generation, imager, removal, choice, clock, membership.Identity.Name);
+        var scratch = new ScratchExtents(term, maps, () => membership.Generation, removal, choice, clock, membership.Identity.Name);
+        var trim = new FreeSpaceTrim(term, scratch, imager);
+        var views = new HostViews(term.Domain, membership, maps, askForView);
+        var retirement = new DeviceRetirement(term, views, new VolumeRelocation(term, maps, work, scratch), work.Locks);
         removal.Freed = new FreedSpaceDiscard(term, trim, isOffline: membership.Identity.Url.Length == 0, clock, log).AfterAsync;
         var handlers = LunReader
             .HandlersOf(() => Task.FromResult(term.Volumes.View()), () => Task.FromResult(term.Domain), () => term.Domain.Lun)
@@ -70,7 +74,10 @@ sealed class BlockStoragePool : LeadingPool
             .On((ForgetHostRequest asked) => hosts.ForgetAsync(asked.Host))
             .On((TrimRequest asked) => trim.TrimAsync(asked))
             .On((GuardRequest asked) => GuardAsync(asked.On))
-            .On((AddDeviceRequest asked) => devices.AddAsync(asked));
+            .On((AddDeviceRequest asked) => ChangeDevicesAsync(() => new DeviceAddition(term, choice, views).AddAsync(asked)))
+            .On((ResizeDevicesRequest _) => ChangeDevicesAsync(new DeviceGrowth(term, views).RunAsync))
+            .On((DrainDeviceRequest asked) => ChangeDevicesAsync(() => retirement.DrainAsync(asked)))
+            .On((RemoveDeviceRequest asked) => ChangeDevicesAsync(() => retirement.RemoveAsync(asked)));
         Connect(work, images, imager, live, rules, handlers, log);
     }
 
@@ -119,6 +126,19 @@ sealed class BlockStoragePool : LeadingPool
         Requests.AskAsync(
         request.Request, OperationKind.Remove, id => disks.DeleteAsync(request, id, progress),
         volume => Task.FromResult(new DeleteVolumeReply(volume.ToString(), 0, term.Volumes.Group.Seqno)));
+
+    async Task<T> ChangeDevicesAsync<T>(Func<Task<T>> change)
+    {
+        await changingDevices.WaitAsync();
+        try
+        {
+            return await change();
+        }
+        finally
+        {
+            changingDevices.Release();
+        }
+    }
 
     async Task<GuardReply> GuardAsync(bool? wanted) => wanted is { } on
         ? await GuardSetting.SetAsync(term, on, membership.StrangersOnDiskAsync) : DomainGuard.Describe(term.Domain, term.Volumes.Group);

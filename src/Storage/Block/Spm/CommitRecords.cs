@@ -14,6 +14,11 @@ static class CommitRecords
 
     public static IEnumerable<JournalRecord> Of(VolumeGroupDraft draft)
     {
+        if (draft.RetiresDevices)
+        {
+            // R44: later records count on this change, which the journal cannot express. No release can replay past this record.
+            yield return new JournalRecord.Granted("(a LUN was drained or removed)", draft.From.Uuid.Compact, 1, [], null);
+        }
         foreach (var (before, after) in draft.Changes)
         {
             if (after is null)
@@ -21,20 +26,35 @@ static class CommitRecords
                 yield return new JournalRecord.Freed(before!.Name, before.Uuid.Compact, 0);
                 continue;
             }
-            if (after.ExtentCount < before?.ExtentCount)
+            var kept = before is null ? 0 : Kept(before, after);
+            if (kept < before?.ExtentCount)
             {
-                yield return new JournalRecord.Freed(after.Name, after.Uuid.Compact, after.ExtentCount);
+                yield return new JournalRecord.Freed(after.Name, after.Uuid.Compact, kept);
             }
-            foreach (var granted in Granted(before, after))
+            foreach (var granted in Granted(kept == 0 ? null : before, after, kept))
             {
                 yield return granted;
             }
         }
     }
 
-    static IEnumerable<JournalRecord> Granted(LogicalVolume? before, LogicalVolume after)
+    /// <summary>How many extents, from the first on, are where they were. A relocation frees the rest and grants it again.</summary>
+    static long Kept(LogicalVolume before, LogicalVolume after)
     {
-        var had = Math.Min(before?.ExtentCount ?? 0, after.ExtentCount);
+        var kept = 0L;
+        foreach (var (was, now) in before.Segments.Zip(after.Segments))
+        {
+            if (was.StartExtent != now.StartExtent || !was.Areas.SequenceEqual(now.Areas))
+            {
+                break;
+            }
+            kept = Math.Min(was.EndExtent, now.EndExtent);
+        }
+        return kept;
+    }
+
+    static IEnumerable<JournalRecord> Granted(LogicalVolume? before, LogicalVolume after, long had)
+    {
         var tags = (before is null || before.Tags != after.Tags) && after.Tags.Sum(tag => tag.Length + 2) <= MaxTagBytes ? new EquatableList<string>(after.Tags) : (EquatableList<string>?)null;
         var runs = after.Segments.Where(segment => segment.EndExtent > had && segment.IsLinear).Select(segment => Behind(segment, had)).ToList();
         for (var at = 0; at < runs.Count || (at == 0 && tags is not null); at += MaxRunsPerRecord)

@@ -1,3 +1,5 @@
+using OvirtSpm.Storage.Block.Spm.Devices;
+
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Makes a storage domain on an empty LUN: the volume group, its special volumes, the leases, our volume <c>spm</c>.</summary>

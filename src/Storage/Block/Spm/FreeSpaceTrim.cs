@@ -3,13 +3,8 @@ using OvirtSpm.VolumeOps;
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Discards one batch of free extents, so that a thin-provisioned array can reclaim them.</summary>
-/// <remarks>
-/// A late discard is a late write (R13). The extents therefore belong to a temporary volume while they are discarded, with an entry in
-/// this host's activation map. That volume is a creation that never completes, so the SPM of any release removes it after a crash.
-/// </remarks>
-sealed class FreeSpaceTrim(
-    SpmTerm term, ActivationMaps maps, Func<ulong> generation, IVolumeImager imager, VolumeRemoval removal, IChoice choice,
-    TimeProvider clock, string host)
+/// <remarks>A late discard is a late write (R13).</remarks>
+sealed class FreeSpaceTrim(SpmTerm term, ScratchExtents scratch, IVolumeImager imager)
 {
     const long BatchBytes = 16L << 30;
     const int BatchRuns = 64;
@@ -24,48 +19,14 @@ sealed class FreeSpaceTrim(
         {
             throw Refusal.Invalid("'device' and 'extent' must not be negative. Omit them to start at the beginning.");
         }
-        var (volume, slot) = (RandomIdentity.Guid(choice), term.Volumes.ReserveSlot());
-        var operation = term.Journal.Begin(OperationKind.Create, null, volume, 0, 0);
-        try
-        {
-            return await DiscardAsync(request, within, $"{volume}", slot, operation);
-        }
-        finally
-        {
-            try
-            {
-                if (term.Fence.MayWrite() && term.Volumes.Find(volume) is { } temporary)
-                {
-                    await removal.RemoveLeftoverAsync(temporary);
-                }
-            }
-            finally
-            {
-                term.Journal.Leave(operation);
-                term.Volumes.ReleaseSlot(slot);
-            }
-        }
-    }
-
-    async Task<TrimReply> DiscardAsync(
-        TrimRequest from, IReadOnlyList<ExtentRun>? within, string name, int slot, JournalRecord.Begun operation)
-    {
-        await using var hold = await SlotHold.TryTakeAsync(maps, slot, generation)
-            ?? throw Refusal.Conflict($"slot {slot} is still in use on this node by a deleted volume; try again in a moment.");
-        var id = LvmUuid.FromRandomBytes(RandomIdentity.Bytes(choice, LvmUuid.Length));
-        var tags = (VolumeTags.Created with { Slot = slot }).ToTags();
-        List<ExtentRun>? runs = null;
-        var result = await term.Worker.SubmitAsync($"trim as {name}", draft =>
-            draft.FreeExtents < Share ? new EditOutcome.NoSpace(Share, draft.FreeExtents)
-            : draft.Give(name, id, runs = NextBatch(draft, from, within), tags, clock.GetUtcNow(), host), operation);
-        if (runs is [])
-        {
-            return new TrimReply(0, null, []);
-        }
-        var group = result is PoolResult.Done done ? done.Group : throw PoolRefusals.Of(result, "nothing was trimmed", term.Volumes.Group);
-        var taken = group.Find(name)!;
-        var unsupported = await imager.DiscardAsync(VolumeExtension.Segments(group, taken), term.Fence.MayWrite);
-        return new TrimReply(taken.SizeBytes, new TrimRequest(runs![^1].PvIndex, runs[^1].End), unsupported);
+        const string What = "nothing was trimmed";
+        var (reply, runs, free) = (new TrimReply(0, null, []), new List<ExtentRun>(), 0L);
+        await scratch.UseAsync(What, draft => runs = (free = draft.FreeExtents) < Share ? [] : NextBatch(draft, request, within),
+            async segments => reply = new TrimReply(
+                segments.Sum(segment => segment.LengthBytes), new TrimRequest(runs[^1].PvIndex, runs[^1].End),
+                await imager.DiscardAsync(segments, term.Fence.MayWrite)));
+        return free >= Share ? reply
+            : throw PoolRefusals.Of(new PoolResult.Refused(new EditOutcome.NoSpace(Share, free)), What, term.Volumes.Group);
     }
 
     static List<ExtentRun> NextBatch(VolumeGroupDraft draft, TrimRequest from, IReadOnlyList<ExtentRun>? within)

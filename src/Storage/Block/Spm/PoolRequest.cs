@@ -10,6 +10,9 @@ sealed record PoolRequest(string What, Func<VolumeGroupDraft, EditOutcome> Apply
 {
     readonly TaskCompletionSource<PoolResult> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>R42: the first device, if its second metadata copy must move before the change.</summary>
+    public GrownPhysicalVolume? Grown { get; init; }
+
     public Task<PoolResult> Answer => answer.Task;
 
     public void Complete(PoolResult result) => answer.TrySetResult(result);

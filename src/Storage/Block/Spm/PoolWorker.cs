@@ -31,9 +31,11 @@ sealed class PoolWorker(
     public VolumeGroup Current => store.Current;
 
     /// <param name="records">R24: for the journal, in the same flush; void unless the change takes effect.</param>
-    public async Task<PoolResult> SubmitAsync(string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records)
+    public Task<PoolResult> SubmitAsync(string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
+        SubmitAsync(new PoolRequest(what, apply, [.. records]));
+
+    public async Task<PoolResult> SubmitAsync(PoolRequest request)
     {
-        var request = new PoolRequest(what, apply, [.. records]);
         if (!queue.Writer.TryWrite(request))
         {
             return new PoolResult.NotIssued(fence.ClosedBecause ?? "this node is handing over the SPM role");
@@ -125,6 +127,10 @@ sealed class PoolWorker(
                             await journal.AppendAsync(fence);
                         }
                     }
+                    if (batch.Find(request => request.Grown is not null) is { } growing && !await MoveCopyAsync(growing))
+                    {
+                        batch.Remove(growing);
+                    }
                     if (batch.Count > 0)
                     {
                         await CommitAsync(batch);
@@ -209,6 +215,23 @@ sealed class PoolWorker(
             ? $"the metadata on the LUN has epoch {epoch}: another host is SPM"
             : $"another program wrote the metadata: {found}; {settled}");
         return false;
+    }
+
+    /// <returns>False when the request was answered with a failure.</returns>
+    async Task<bool> MoveCopyAsync(PoolRequest request)
+    {
+        switch (await store.MoveCopyAsync(request.Grown!, fence))
+        {
+            case CommitOutcome.NotIssued not:
+                request.Complete(new PoolResult.Refused(new EditOutcome.Refused(not.Reason)));
+                return false;
+            case CommitOutcome.Unknown unknown:
+                fence.Close(unknown.Reason);
+                request.Complete(new PoolResult.Unknown(unknown.Reason));
+                return false;
+            default:
+                return true;
+        }
     }
 
     void Doubt()

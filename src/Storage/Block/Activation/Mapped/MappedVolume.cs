@@ -78,6 +78,32 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         }
     }
 
+    public async Task<bool> RelocateAsync(SegmentTable next)
+    {
+        await changing.WaitAsync();
+        try
+        {
+            table = !closed && await Task.Run(() => Relocate(mapper, identity.Uuid, next)) ? next : table;
+            return table == next;
+        }
+        finally
+        {
+            changing.Release();
+        }
+    }
+
+    /// <summary>R43: replaces the table of a read-only map; returns when every read through the old one has.</summary>
+    public static bool Relocate(IDeviceMapper mapper, string uuid, SegmentTable next)
+    {
+        if (mapper.Find(uuid) is not { HasLive: true, ReadOnly: true })
+        {
+            return false;
+        }
+        mapper.Load(uuid, MapTable.Of(next), readOnly: true);
+        mapper.Resume(uuid);
+        return true;
+    }
+
     public async Task TurnAsync(bool toReadOnly, long toBytes)
     {
         await changing.WaitAsync();

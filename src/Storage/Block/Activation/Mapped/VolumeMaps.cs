@@ -62,6 +62,10 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         }
     });
 
+    /// <summary>R43: for a map that was left by an earlier run of this node, which may have missed a relocation.</summary>
+    public Task RelocateAsync(VolumeGroup group, LogicalVolume volume, SegmentTable table) =>
+        Task.Run(() => MappedVolume.Relocate(mapper, MapIdentity.Of(group, volume).Uuid, table));
+
     /// <summary>Behind its entry on the LUN (R10): makes the map, mends one, or takes over one that is right.</summary>
     /// <exception cref="Refusal">It is open as something else, or the kernel refused.</exception>
     MappedVolume Open(MapIdentity identity, SegmentTable table, long maximumBytes, bool readOnly)

@@ -106,10 +106,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     }
 
     /// <returns>The group as it was committed.</returns>
-    public async Task<VolumeGroup> CommitAsync(string what, string volume, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
-        await term.Worker.SubmitAsync($"{what} {volume}", apply, records) is var result && result is PoolResult.Done done
-            ? done.Group
-            : throw PoolRefusals.Of(result, $"the step '{what}' failed for volume {volume}", term.Volumes.Group);
+    public Task<VolumeGroup> CommitAsync(string what, string volume, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
+        term.CommitAsync($"{what} {volume}", $"the step '{what}' failed for volume {volume}", apply, records);
 
     Task TagAsync(VolumeInfo volume, VolumeTags tags, string what)
     {

@@ -33,6 +33,13 @@ sealed class SpmTerm : ITerm
 
     public Task RunAsync() => Worker.RunAsync();
 
+    /// <param name="what">What is not done if the change is refused.</param>
+    /// <returns>The group as it was committed.</returns>
+    public async Task<VolumeGroup> CommitAsync(
+        string description, string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
+        await Worker.SubmitAsync(description, apply, records) is var result && result is PoolResult.Done done
+            ? done.Group : throw PoolRefusals.Of(result, what, Worker.Current);
+
     public void StopAccepting() => Worker.StopAccepting();
 
     /// <summary>Takes the pool over: reads every copy, commits under the new epoch, then learns what the slots say.</summary>

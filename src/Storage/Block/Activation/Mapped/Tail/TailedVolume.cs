@@ -80,6 +80,8 @@ internal sealed class TailedVolume : IMappedVolume
         return new GrowOutcome.Grown(_stack.EndBytes);
     }
 
+    public Task<bool> RelocateAsync(SegmentTable next) => _volume.RelocateAsync(next);
+
     public async Task TurnAsync(bool readOnly, long maximumBytes)
     {
         await _volume.TurnAsync(readOnly, maximumBytes);

@@ -1,36 +1,26 @@
 using OvirtSpm.Formats;
 using OvirtSpm.LvmMetadata.OnDisk;
 
-namespace OvirtSpm.Storage.Block.Spm;
+namespace OvirtSpm.Storage.Block.Spm.Devices;
 
 /// <summary>Makes the domain larger by a device: its label first, then the text that names it; what a crash leaves is taken again.</summary>
-sealed class DeviceAddition(SpmTerm term, IChoice choice)
+sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = null)
 {
-    readonly SemaphoreSlim one = new(1);
-
     public async Task<AddDeviceReply> AddAsync(AddDeviceRequest request)
     {
-        await one.WaitAsync();
+        var others = term.Domain.Lun.Others;
+        var device = others.Open(request.Path);
         try
         {
-            var others = term.Domain.Lun.Others;
-            var device = others.Open(request.Path);
-            try
-            {
-                return await AddAsync(device);
-            }
-            finally
-            {
-                others.Release(device);
-            }
+            return await AddAsync(device, request.Force);
         }
         finally
         {
-            one.Release();
+            others.Release(device);
         }
     }
 
-    async Task<AddDeviceReply> AddAsync(ILun device)
+    async Task<AddDeviceReply> AddAsync(ILun device, bool force)
     {
         var group = term.Worker.Current;
         var label = await NewPhysicalVolume.ReadLabelAsync(device.Metadata);
@@ -55,13 +45,38 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice)
             throw Refusal.NotLeader(
                 $"{device.Path} was not added: this host stopped being SPM. Try again; the next SPM resumes where this one stopped.");
         }
-        var result = await term.Worker.SubmitAsync($"add device {Path.GetFileName(device.Path)}", draft => Add(draft, made, device.Path));
+        var hint = term.Domain.Lun.Others.SharedNameOf(device.Path);
+        await (force || hosts is null ? Task.CompletedTask : RequireSeenAsync(hosts, device, made, hint));
+        var result = await term.Worker.SubmitAsync(
+            $"add device {Path.GetFileName(device.Path)}", draft => Add(draft, made, device.Path, hint));
         if (result is not PoolResult.Done done)
         {
             throw PoolRefusals.Of(result, $"{device.Path} was not added", group);
         }
         await ForgetNoteAsync(device);
+        // Hosts open the LUN when they read the metadata. One that does not answer now does so later.
+        await Task.WhenAny(hosts?.OfRunningAsync(new(), "") ?? Task.CompletedTask);
         return Reply(device, made.Uuid, done.Edit is EditOutcome.Done, done.Group);
+    }
+
+    /// <summary>Only its label proves that the hosts see the same LUN. If one does not, the label is erased again.</summary>
+    async Task RequireSeenAsync(HostViews views, ILun device, NewPhysicalVolume made, string hint)
+    {
+        var what = $"{device.Path} was not added";
+        try
+        {
+            foreach (var view in await views.OfRunningAsync(new DeviceViewRequest($"{made.Uuid}", hint), what))
+            {
+                view.Require(made.Uuid, hint, made.Extents.DeviceBytes, what);
+            }
+        }
+        catch (Refusal unseen)
+        {
+            using var entry = term.Fence.Enter();
+            await NewPhysicalVolume.EraseAsync(device.Metadata, made.Uuid, term.Fence);
+            term.Domain.Lun.Others.Leave(made.Uuid);
+            throw new Refusal(unseen.Code, $"{unseen.Message} --force adds it regardless.");
+        }
     }
 
     async Task<bool> WriteAsync(NewPhysicalVolume made)
@@ -116,7 +131,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice)
     }
 
     /// <summary>The physical volume and what the domain's tags say of it, in one commit.</summary>
-    public static EditOutcome Add(VolumeGroupDraft draft, NewPhysicalVolume made, string path)
+    public static EditOutcome Add(VolumeGroupDraft draft, NewPhysicalVolume made, string path, string? hint = null)
     {
         if (draft.PhysicalVolumes.Any(pv => pv.Uuid == made.Uuid))
         {
@@ -134,7 +149,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice)
         // The tags first: they are what could be refused.
         return draft.ReplaceVgTags(before.ToTags(), after.ToTags()) is EditOutcome.Refused refused
             ? refused
-            : draft.AddPhysicalVolume(made.Uuid, path, made.Extents);
+            : draft.AddPhysicalVolume(made.Uuid, hint ?? path, made.Extents);
     }
 
     static EquatableList<PhysicalVolumeEntry> Described(IEnumerable<PhysicalVolumeEntry> known, IEnumerable<PhysicalVolume> there, NewPhysicalVolume made, string path) =>

@@ -1,0 +1,80 @@
+using OvirtSpm.Api.Client;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Drives a drain: the SPM moves what is read-only, and a temporary snapshot makes a running guest's disk read-only.</summary>
+/// <remarks>All state is in the domain, so repeating an interrupted command completes it.</remarks>
+sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
+{
+    const string Snapshot = "spm-drain";
+
+    /// <summary>The disks that were given a snapshot in this run, with the reason if that failed.</summary>
+    readonly Dictionary<string, string?> tried = [];
+
+    /// <exception cref="Refusal">Some volumes remain on the LUN.</exception>
+    public async Task<DrainDeviceReply> RunAsync(IProgress<double> progress)
+    {
+        for (var moved = 0L; ;)
+        {
+            stop.ThrowIfCancellationRequested();
+            var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device), stop);
+            moved += reply.MovedBytes;
+            progress.Report((double)moved / Math.Max(1, moved + reply.LeftBytes));
+            if (reply.MovedBytes > 0)
+            {
+                continue;
+            }
+            await MergeSnapshotsAsync();
+            if (reply.Blocked.FirstOrDefault(one => one.IsWritten && !tried.ContainsKey(one.Volume)) is { } written)
+            {
+                tried[written.Volume] = await TrySnapshotAsync(written.Volume);
+                continue;
+            }
+            return reply.LeftBytes == 0 ? reply with { MovedBytes = moved } : throw Refusal.Conflict(
+                $"{SizeText.Format(reply.LeftBytes)} remain on {reply.Path}. Resolve the following, and repeat the command: "
+                + string.Join(' ', reply.Blocked.Select(one => $"{one.Reason} {tried.GetValueOrDefault(one.Volume)}".TrimEnd())));
+        }
+    }
+
+    public async Task<DrainDeviceReply> CancelAsync()
+    {
+        var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), stop);
+        await MergeSnapshotsAsync();
+        return reply;
+    }
+
+    /// <returns>Why the disk has no snapshot; null when it has.</returns>
+    async Task<string?> TrySnapshotAsync(string disk)
+    {
+        try
+        {
+            return await TryRunAsync(new GuestWork.Snapshot(Snapshot, "off") { Disks = [disk] }) ? null
+                : "No watched guest runs on it: deactivate it, or run 'spm guest watch' on its host.";
+        }
+        catch (Refusal refused)
+        {
+            return refused.Message;
+        }
+    }
+
+    /// <summary>Merging downwards gives each disk its former UUID and format back.</summary>
+    async Task MergeSnapshotsAsync()
+    {
+        var volumes = await node.AskAsync(new ListVolumesRequest(), null, stop);
+        foreach (var snapshot in volumes.Where(volume => volume.Alias?.EndsWith($"@{Snapshot}", StringComparison.Ordinal) == true))
+        {
+            if (volumes.FirstOrDefault(volume => volume.Image == snapshot.Image && volume.Role == "leaf" && volume != snapshot) is { } top
+                && !await TryRunAsync(new GuestWork.Merge(Snapshot) { Disks = [top.Volume] }))
+            {
+                await node.AskAsync(new VolumeChange.Squash(Snapshot) { Volume = top.Volume }, null, stop);
+            }
+        }
+    }
+
+    async Task<bool> TryRunAsync(GuestWork work)
+    {
+        await using var running = await RunningGuest.TryBeginAsync(node.Address, work);
+        await (running?.FollowAsync(_ => false, null, stop) ?? Task.CompletedTask);
+        return running is not null;
+    }
+}

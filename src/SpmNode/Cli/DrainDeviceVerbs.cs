@@ -1,0 +1,47 @@
+using System.CommandLine;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm domain drain-device</c> and <c>remove-device</c>.</summary>
+static class DrainDeviceVerbs
+{
+    /// <summary>For one batch on a slow array.</summary>
+    static readonly TimeSpan ReplyLimit = TimeSpan.FromMinutes(10);
+
+    public static Command Drain()
+    {
+        var (device, url, json) = (Device(), CommonOptions.Url(), CommonOptions.Json());
+        var cancel = new Option<bool>("--cancel") { Description = "allocate space from the LUN again; what has moved stays where it is" };
+        var command = new Command("drain-device", "Move all data off a LUN to the domain's other LUNs, while guests run.")
+            { device, cancel, url, json };
+        command.SetAction(async (parsed, stop) =>
+        {
+            await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
+            var (name, asJson) = (NameOf(parsed.GetValue(device)!), parsed.GetValue(json));
+            var drain = new DeviceDrain(node, name, stop);
+            var reply = parsed.GetValue(cancel) ? await drain.CancelAsync() : await TerminalProgress.RunAsync("draining", asJson, drain.RunAsync);
+            Output.Say(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
+                : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));
+        });
+        return command;
+    }
+
+    public static Command Remove()
+    {
+        var (device, url, json) = (Device(), CommonOptions.Url(), CommonOptions.Json());
+        var command = new Command("remove-device", "Remove an empty LUN from a domain.") { device, url, json };
+        command.SetAction(async (parsed, stop) =>
+        {
+            await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
+            var reply = await EarlierSpm.AskAsync(node, new RemoveDeviceRequest(NameOf(parsed.GetValue(device)!)), stop);
+            Output.Say(parsed.GetValue(json), reply, PlainText.Line(
+                $"{reply.Path} removed: {SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}"
+                + (reply.IsErased ? "" : ". The SPM could not erase its label; use 'wipefs -a' before you reuse it")));
+        });
+        return command;
+    }
+
+    static Argument<string> Device() => new("device") { Description = "a LUN of the domain: its path, wwid:NAME, or its PV UUID" };
+
+    static string NameOf(string typed) => File.Exists(typed) ? Path.GetFullPath(typed) : typed.Trim();
+}

@@ -1,0 +1,24 @@
+using OvirtSpm.Storage.Block.Activation;
+
+namespace OvirtSpm.Storage.Block.Hosting;
+
+/// <summary>This host's part in a change of the LUNs: it catches up with the storage, and reports what it sees.</summary>
+sealed class OwnDeviceView(PoolDomain domain, Membership membership, VolumeActivator activator)
+{
+    public async Task<DeviceViewReply> ReportAsync(DeviceViewRequest request)
+    {
+        var others = domain.Lun.Others;
+        await domain.Lun.RefreshSizeAsync();
+        var stale = await activator.FollowAsync();
+        var devices = domain.Latest.PhysicalVolumes
+            .Select(pv => new SeenDevice($"{pv.Uuid}", domain.Devices.SizeOf(pv) ?? 0, others.Problem(pv.Uuid))).ToList();
+        if (LvmUuid.TryParse(request.Candidate.AsSpan(), out var candidate))
+        {
+            var (found, problem) = await others.FindAsync(candidate, request.Hint ?? "");
+            devices.Add(new SeenDevice($"{candidate}", found?.SizeBytes ?? 0, found is null ? problem : ""));
+            found?.Dispose();
+        }
+        var generation = membership.IsValid ? membership.Generation : 0;
+        return new DeviceViewReply($"{domain.Uuid}", membership.Identity.HostId, generation, devices, stale);
+    }
+}

@@ -1,0 +1,70 @@
+using OvirtSpm.Leases.HostId;
+
+namespace OvirtSpm.Storage.Block.Spm.Devices;
+
+/// <summary>Port: asks the node at an address for its view of the LUNs; null stands for this node.</summary>
+delegate Task<DeviceViewReply> AskForView(string? url, DeviceViewRequest request);
+
+/// <summary>Collects the views of the hosts that a change of the LUNs concerns. The storage says which hosts those are.</summary>
+/// <param name="ask">Null for an offline command, which reaches no node.</param>
+sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps maps, AskForView? ask)
+{
+    /// <summary>The hosts that run, as far as their release can report. No safety rule rests on this list.</summary>
+    public async Task<IReadOnlyList<DeviceView>> OfRunningAsync(DeviceViewRequest request, string what)
+    {
+        var members = await new MemberRecordStore(domain).ReadUpToAsync(SpmLayout.Hosts);
+        var running = (await HostWatch.HeldAsync(domain)).Select(holder => holder.HostId).Where(host =>
+            ask is not null && members.ElementAtOrDefault(host - 1).Newest is { FollowsStorageChanges: true, IsClosed: false }
+            && membership.Keeper?.Hosts.Find(host)?.State != HostState.Dead);
+        return await AskAsync(running.Select(host => (host, 0ul)), request, what);
+    }
+
+    /// <summary>R44: the hosts that have any volume active.</summary>
+    public async Task<IReadOnlyList<DeviceView>> OfUsersAsync(string what)
+    {
+        var table = await maps.ReadAllAsync();
+        var users = Enumerable.Range(1, SpmLayout.Hosts).Where(host => !table.Of(host).IsIdle);
+        return await AskAsync(users.Select(host => (host, 0ul)), new(), what);
+    }
+
+    /// <summary>R42: the hosts that hold a host id and were not confirmed dead. Each must answer in that generation.</summary>
+    public async Task<IReadOnlyList<DeviceView>> OfHoldersAsync(string what)
+    {
+        List<(int, ulong)> holders = [];
+        foreach (var holder in await HostWatch.HeldAsync(domain))
+        {
+            if (!await new MemberRecordStore(domain).IsConfirmedDeadAsync(holder))
+            {
+                holders.Add((holder.HostId, holder.IsBelieved ? holder.Lease!.OwnerGeneration : 1));
+            }
+        }
+        return await AskAsync(holders, new(), what);
+    }
+
+    Task<DeviceView[]> AskAsync(IEnumerable<(int Id, ulong Generation)> hosts, DeviceViewRequest request, string what) => Task.WhenAll(
+        hosts.Where(host => ask is not null || host.Id != maps.HostId).Select(host => AskAsync(host.Id, host.Generation, request, what)));
+
+    async Task<DeviceView> AskAsync(int host, ulong generation, DeviceViewRequest request, string what)
+    {
+        var record = SpmLayout.IsHost(host) ? await membership.ReadRecordAsync(host) : null;
+        var (name, why) = (KnownHost.Call(host, record?.Name), ask is null ? "this command runs without a node" : "it has no node");
+        try
+        {
+            if (ask is not null && record is { Url: [_, ..] url })
+            {
+                var reply = await ask(host == maps.HostId ? null : url, request);
+                if ((reply.Domain, reply.HostId) == ($"{domain.Uuid}", host) && reply.Generation >= generation)
+                {
+                    return new DeviceView(name, reply);
+                }
+                why = $"the node at {url} does not hold that host id";
+            }
+        }
+        catch (Refusal refused)
+        {
+            why = refused.Message.TrimEnd('.');
+        }
+        throw Refusal.Conflict($"{what}: {name} has not reported its view of the LUNs ({why}). Start its node and try again; "
+            + $"if the host is powered off for good, run 'spm host confirm-dead {host}'.");
+    }
+}

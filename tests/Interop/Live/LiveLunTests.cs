@@ -1,0 +1,94 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Demo;
+using OvirtSpm.Interop.Nodes;
+
+namespace OvirtSpm.Interop.Live;
+
+/// <summary>LUNs are added, enlarged, drained and removed below a guest that writes and verifies.</summary>
+[Trait("suite", "guests")]
+public sealed class LiveLunTests
+{
+    const long Gib = 1L << 30;
+
+    [Fact]
+    public Task A_LUN_is_replaced_while_the_guest_writes() => ReplaceAsync((pool, lun) => pool.SpmAsync($"domain drain-device {lun}"));
+
+    [Fact(Explicit = true)]
+    public Task A_LUN_is_replaced_although_either_node_is_killed_again_and_again() => ReplaceAsync(async (pool, lun) =>
+    {
+        for (var round = 0; round < 8; round++)
+        {
+            var from = (await pool.Host.Client.AskAsync(new GetDomainRequest())).Seqno;
+            var draining = pool.Cluster.SpmAsync("domain", "drain-device", lun, "--url", pool.Nodes[0].Url);
+            await NodeCluster.WaitAsync("the drain has made progress", async () =>
+                draining.IsCompleted || (await pool.Host.Client.AskAsync(new GetDomainRequest())).Seqno >= from + 2 + round % 3);
+            await pool.Nodes[round % 2].KillAsync();
+            await pool.RestartAsync(round % 2, keepsPort: true);
+            NodeCluster.Report($"round {round}: {await draining}");
+            await NodeCluster.AcquaintedAsync(pool.Nodes);
+            await pool.SettledAsync();
+            await pool.Guest.WritesOnAsync();
+        }
+        await pool.SpmAsync($"domain drain-device {lun}");
+    });
+
+    static async Task ReplaceAsync(Func<LivePool, string, Task> drain)
+    {
+        DemoTools.Need("qemu-system-x86_64");
+        Assert.SkipWhen(LvmTool.Missing() is not null, $"{LvmTool.Missing()}");
+        SanlockTool.SkipWhenMissing();
+        var (cluster, nodes) = (await NodeCluster.CreateAsync(10 * Gib, ioTimeout: 2), new TestNode[2]);
+        await using var pool = new LivePool(cluster, nodes, new LiveMachine(cluster, ["db", "raw"]));
+        var old = NodeDevicesTests.Sparse(cluster.Run.At("old"), 20 * Gib);
+        var fresh = NodeDevicesTests.Sparse(cluster.Run.At("new"), 10 * Gib);
+        var started = await Task.WhenAll(((int[])[1, 2]).Select(id => cluster.StartAsync(id, "--device", old, "--device", fresh)));
+        var leader = await NodeCluster.LeaderAsync(started);
+        (nodes[0], nodes[1]) = (leader, started.Single(node => node != leader));
+        await NodeCluster.AcquaintedAsync(nodes);
+        await pool.SpmAsync($"domain add-device {old}");
+        await pool.SpmAsync("volume create --alias base --size 100M");
+        await leader.Client.AskAsync(new VolumeChange.Share { Volume = "base" });
+        await pool.SpmAsync("volume create --alias db --parent base");
+        await pool.SpmAsync("volume create --alias raw --size 128M --format raw");
+        await pool.Guest.StartAsync(pool.Host);
+        await pool.RunAsync(new GuestWork.Snapshot("kept"));
+        var before = await VolumesAsync(pool);
+
+        await pool.SpmAsync($"domain add-device {fresh}");
+        foreach (var lun in (string[])[cluster.Lun, fresh])
+        {
+            using var file = File.OpenHandle(lun, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            RandomAccess.SetLength(file, 12 * Gib);
+        }
+        var resized = await pool.SpmAsync<ResizeDeviceReply[]>("domain resize-device");
+        Assert.Equal([2 * Gib, 0, 2 * Gib], resized.Select(device => device.Bytes - device.BeforeBytes));
+        await pool.RefusedAsync($"domain remove-device {old}", "volumes use 512 MiB");
+        await drain(pool, old);
+        await pool.SpmAsync($"domain remove-device {old}");
+
+        Assert.DoesNotContain(old, nodes.SelectMany(node => Directory.GetFiles($"/proc/{node.Process.Pid}/fd"))
+            .Select(descriptor => new FileInfo(descriptor).LinkTarget));
+        await File.WriteAllBytesAsync(old, []);
+        Assert.Equal(before, await VolumesAsync(pool));
+        await pool.VerifyAsync();
+        await Task.WhenAll(nodes.Select(node => node.EndAsync()));
+        await CheckWithStockToolsAsync(cluster, fresh);
+        Assert.Equal(0, (await cluster.SpmAsync("domain", "release", "--domain", cluster.Lun, "--yes")).ExitCode);
+        await CheckWithStockToolsAsync(cluster, fresh);
+    }
+
+    static async Task<List<string>> VolumesAsync(LivePool pool) =>
+        [.. (await pool.SpmAsync<VolumeReply[]>("volume list")).Select(one => $"{one.Volume} {one.Alias} {one.Format} {one.Parent}").Order()];
+
+    static async Task CheckWithStockToolsAsync(NodeCluster cluster, string second)
+    {
+        using var other = LvmTool.Attach(second);
+        using var lvm = LvmTool.Attach(cluster.Lun, 512, other);
+        Assert.DoesNotMatch("WARNING: (?!Activation disabled)", lvm.MustRun("vgck", cluster.Domain).Error);
+        Assert.Equal(["93", "93"], lvm.Report("pvs", "pv", "-o", "pv_pe_count").Select(pv => pv.GetProperty("pv_pe_count").GetString()));
+        var ranges = lvm.Report("lvs", "lv", "-o", "seg_pe_ranges", $"{cluster.Domain}/leases")[0].GetProperty("seg_pe_ranges").GetString()!;
+        var spmLease = (130L << 20) + (long.Parse(ranges.Split(':', '-')[^2], null) << 27);
+        var (code, leader) = await SanlockTool.DirectAsync("read_leader", "-r", $"{cluster.Domain}:SDM:{lvm.Device}:{spmLease}");
+        Assert.Equal((0, cluster.Domain), (code, SanlockTool.Field(leader, "space_name")));
+    }
+}
