@@ -118,6 +118,7 @@ public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long Length
 [JsonDerivedType(typeof(Freeze), "snapshot")]
 [JsonDerivedType(typeof(Revert), "revert")]
 [JsonDerivedType(typeof(Squash), "delete-snapshot")]
+[JsonDerivedType(typeof(Pull), "pull-snapshot")]
 public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 {
     public string Volume { get; init; } = "";
@@ -132,9 +133,9 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     [JsonIgnore]
     public bool IsMerge => this is Merge or Collapse or Squash;
 
-    string ITaskRequest.Kind => this switch { Squash => "merge", Freeze => "snapshot", _ => GetType().Name.ToLowerInvariant() };
+    string ITaskRequest.Kind => this switch { Squash or Pull => "merge", Freeze => "snapshot", _ => GetType().Name.ToLowerInvariant() };
 
-    bool ITaskRequest.IsLong => IsMerge;
+    bool ITaskRequest.IsLong => IsMerge || this is Pull;
 
     string? ITaskRequest.WhyNotCancelled =>
         $"a {((ITaskRequest)this).Kind} cannot be cancelled: a partly changed volume would be unreadable. It runs to completion, "
@@ -169,6 +170,9 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 
     /// <summary>Delete a snapshot: the volume above it is merged into it.</summary>
     public sealed record Squash(string Snapshot) : VolumeChange;
+
+    /// <summary>Delete a snapshot: the clusters in use are copied from it into the volume above it, which is the answer.</summary>
+    public sealed record Pull(string Snapshot) : VolumeChange;
 
     /// <summary>What is said of it; null stays as it is.</summary>
     /// <param name="Description">The whole text, as oVirt's engine writes it; an alias is inside it as <c>{"DiskAlias":"…"}</c>.</param>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OvirtSpm.DataPath.Nbd.Client;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Qcow2;
 
@@ -67,6 +68,23 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         if (chain[1].Format == VolumeFormat.Cow)
         {
             await ImageBitmaps.CarryAsync(served.Directory, Alone(served, chain[0]), Alone(served, chain[1]), stop);
+        }
+        await served.FlushAsync();
+    }
+
+    public async Task PullAsync(IReadOnlyList<ImageLayer> chain, GrowLayer grow, Func<bool> mayWrite, IProgress<double> progress)
+    {
+        await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, chain, mayWrite, chain[0].Equals, grow);
+        await using (var daemon = await StorageDaemon.OpenAsync(served, chain, chain[0].Equals, clock, CancellationToken.None))
+        {
+            await daemon.PullAsync(progress);
+            // The job leaves tables in QEMU's cache, and 'quit' would not report a failure to write them.
+            await daemon.ExportAsync(CancellationToken.None, writable: true);
+            await using var client = await NbdClient.ConnectAsync(daemon.Socket, StorageDaemon.ExportName, CancellationToken.None);
+            if (await client.FlushAsync(CancellationToken.None) is not 0 and var error)
+            {
+                throw Refusal.Unavailable($"volume {chain[0].Volume} could not be flushed (error {error}). Its content is unchanged.");
+            }
         }
         await served.FlushAsync();
     }

@@ -106,28 +106,43 @@ sealed class StorageDaemon : IAsyncDisposable
 
     /// <summary>Writes what the leaf holds into the layer below, and flushes it.</summary>
     /// <exception cref="Refusal">QEMU refused or failed; what the leaf holds is untouched.</exception>
-    public async Task CommitAsync(IProgress<double> progress, CancellationToken stop)
+    public Task CommitAsync(IProgress<double> progress, CancellationToken stop) => CopyAsync(
+        "block-commit", chain[0], chain[1], json => json.WriteString("base-node", NodeName(chain, chain[1])), progress, stop);
+
+    /// <summary>Copies what the leaf reads from the layer below into the leaf. The job is never finalized, so the header stays.</summary>
+    public Task PullAsync(IProgress<double> progress) => CopyAsync("block-stream", chain[1], chain[0], json =>
     {
+        json.WriteBoolean("auto-finalize", false);
+        if (chain is [_, _, var below, ..])
+        {
+            json.WriteString("base-node", NodeName(chain, below));
+        }
+    }, progress, CancellationToken.None);
+
+    async Task CopyAsync(
+        string command, ImageLayer from, ImageLayer to, Action<Utf8JsonWriter> arguments, IProgress<double> progress, CancellationToken stop)
+    {
+        var what = $"the content of volume {from.Volume} could not be written into {to.Volume}";
         try
         {
-            await RunCommitAsync(progress, stop);
+            await session.ExecuteAsync(command, json =>
+            {
+                json.WriteString("job-id", "copy");
+                json.WriteString("device", NodeName(chain, chain[0]));
+                json.WriteBoolean("auto-dismiss", false);
+                arguments(json);
+            }, stop);
+            await FollowJobAsync(what, progress, stop);
         }
         catch (Exception failed) when (failed is QmpCommandException or QmpSessionException)
         {
-            throw Refusal.Unavailable($"the content of volume {chain[0].Volume} could not be written into {chain[1].Volume}: {failed.Message}");
+            throw Refusal.Unavailable($"{what}: {failed.Message}");
         }
     }
 
-    async Task RunCommitAsync(IProgress<double> progress, CancellationToken stop)
+    async Task FollowJobAsync(string what, IProgress<double> progress, CancellationToken stop)
     {
         var completing = false;
-        await session.ExecuteAsync("block-commit", json =>
-        {
-            json.WriteString("job-id", "commit");
-            json.WriteString("device", NodeName(chain, chain[0]));
-            json.WriteString("base-node", NodeName(chain, chain[1]));
-            json.WriteBoolean("auto-dismiss", false);
-        }, stop);
         while (true)
         {
             var job = (await session.ExecuteAsync("query-jobs", null, stop))[0];
@@ -136,10 +151,11 @@ sealed class StorageDaemon : IAsyncDisposable
                 // Once: it may leave this state between two looks, and does not take the word in the next one.
                 case "ready" when !completing:
                     completing = true;
-                    await session.ExecuteAsync("job-complete", json => json.WriteString("id", "commit"), stop);
+                    await session.ExecuteAsync("job-complete", json => json.WriteString("id", "copy"), stop);
                     break;
                 case "concluded" when job.TryGetProperty("error", out var error):
-                    throw Refusal.Unavailable($"the content of volume {chain[0].Volume} could not be written into {chain[1].Volume}: {error.GetString()}");
+                    throw Refusal.Unavailable($"{what}: {error.GetString()}");
+                case "pending" when job.GetProperty("type").GetString() == "stream":
                 case "concluded":
                     return;
                 default:

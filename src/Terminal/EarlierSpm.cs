@@ -20,6 +20,16 @@ static class EarlierSpm
         }
     }
 
+    /// <summary>For a command whose first step an earlier release would carry out, but not its second.</summary>
+    public static async Task RefuseAsync(NodeClient node, string lacks)
+    {
+        await using var spm = await TokenClient.OfUser(node.Address).OnAsync((await node.StatusAsync()).LeaderId?.ToString());
+        if ((await spm.StatusAsync()).Space is { State: null })
+        {
+            throw await RefusalAsync(node, lacks);
+        }
+    }
+
     /// <param name="lacks">What its release lacks, such as "has no quick takeover".</param>
     public static async Task<Refusal> RefusalAsync(IStoragePool pool, string lacks)
     {

@@ -58,6 +58,7 @@ static class Operators
         VolumeChange.Describe asked => $"volume rename {Name(asked.Volume)} to {Name(asked.Alias)}",
         VolumeChange.Freeze asked => $"snapshot create {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange.Revert asked => $"snapshot revert {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange.Pull asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)} --pull",
         VolumeChange.Squash asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange asked => $"volume {asked.GetType().Name.ToLowerInvariant()} {Name(alias ?? asked.Volume)}",
         ReplicaRequest asked => $"volume copy {Name(asked.Volume)} from {asked.From}",

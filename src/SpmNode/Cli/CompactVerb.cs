@@ -11,7 +11,7 @@ static class CompactVerb
     {
         var disk = new Argument<string>("disk") { Description = "UUID, unique UUID prefix, or alias" };
         var (url, speed, json) = (CommonOptions.Url(), RunningGuest.Speed(), CommonOptions.Json());
-        var command = new Command("compact", "Return the space that a running guest has discarded to the pool.")
+        var command = new Command("compact", "Return the space that a guest has discarded to the pool.")
             { disk, speed, url, json };
         command.SetAction(async (parsed, stop) =>
         {
@@ -35,12 +35,20 @@ static class CompactVerb
         var snapshots = (await node.AskAsync(new ListSnapshotsRequest(top.Volume), null, stop)).Snapshots;
         // An interrupted run has taken its snapshot already.
         var left = snapshots.FirstOrDefault(one => one.Name == Snapshot);
-        var above = left is null ? await RunAsync(new GuestWork.Snapshot(Snapshot, "off") { Disks = [top.Volume] }) : top;
-        var after = await RunAsync(new GuestWork.Merge(Snapshot, Pull: true, rate) { Disks = [above.Volume] });
+        var above = left is not null ? top
+            : await RunAsync(top, new GuestWork.Snapshot(Snapshot, "off"), new VolumeChange.Freeze(Snapshot));
+        var after = await RunAsync(above, new GuestWork.Merge(Snapshot, Pull: true, rate), new VolumeChange.Pull(Snapshot));
         return (top.AllocatedBytes + (left?.AllocatedBytes ?? 0), after);
 
-        async Task<VolumeReply> RunAsync(GuestWork work) => await RunningGuest.TryChangeAsync(node.Address, work, asJson, stop)
-            ?? throw Refusal.Conflict($"no watched guest is running on '{disk}', and its QEMU does the copying. Start the guest; "
-                + "'spm volume reduce' releases the unused space at the end of a stopped disk.");
+        async Task<VolumeReply> RunAsync(VolumeReply on, GuestWork running, VolumeChange stopped)
+        {
+            if (await RunningGuest.TryChangeAsync(node.Address, running with { Disks = [on.Volume] }, asJson, stop) is { } done)
+            {
+                return done;
+            }
+            await EarlierSpm.RefuseAsync(node, "compacts only the disks of running guests");
+            var change = stopped with { Volume = on.Volume, Request = new RequestIds(0, Guid.NewGuid()).Next() };
+            return await TerminalProgress.RunAsync("compacting", asJson, progress => node.AskAsync(change, progress));
+        }
     }
 }

@@ -204,7 +204,7 @@ sealed class LocalStoragePool : IWorkingPool
                 return Describe(await SetAsync(volume, to));
             case VolumeChange.Share:
                 return Describe(await creation.ShareAsync(volume));
-            case VolumeChange.Freeze or VolumeChange.Revert or VolumeChange.Squash:
+            case VolumeChange.Freeze or VolumeChange.Revert or VolumeChange.Squash or VolumeChange.Pull:
                 throw Refusal.Unsupported(LocalDomain.NoChains);
             default:
                 throw Refusal.Unsupported("volumes on local storage are not part of a chain, so there is nothing to "

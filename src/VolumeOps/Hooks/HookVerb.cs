@@ -14,7 +14,7 @@ static class HookVerb
         VolumeChange.Resize => "resize",
         VolumeChange.Share => "template",
         VolumeChange.Describe => "rename",
-        VolumeChange.Merge or VolumeChange.Squash => "merge",
+        VolumeChange.Merge or VolumeChange.Squash or VolumeChange.Pull => "merge",
         VolumeChange.Freeze => "snapshot",
         VolumeChange.Revert => "revert",
         VolumeChange.Collapse => "collapse",

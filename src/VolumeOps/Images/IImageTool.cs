@@ -28,6 +28,9 @@ interface IImageTool
     /// <summary>Writes what the first layer holds into the second one. Done again after an interruption it ends the same.</summary>
     Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 
+    /// <summary>Copies what the first layer reads from the second into the first. No header changes.</summary>
+    Task PullAsync(IReadOnlyList<ImageLayer> chain, GrowLayer grow, Func<bool> mayWrite, IProgress<double> progress);
+
     /// <summary>Writes what the chain reads as into an empty image.</summary>
     /// <param name="grow">As for <see cref="IImageTransfer"/>.</param>
     Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);

@@ -60,7 +60,8 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
 
     async Task<bool> IsDecidedAsync(List<VolumeInfo> marked) => marked[0].Mark is { Host: > 0 } mark
         ? await verdicts.HasAsync(mark.Host, mark.Operation)
-        : marked.Exists(volume => volume.Mark!.Kind == LiveKind.Spare || work.Find(volume.Parent)?.Slot?.Description == SnapshotLabel.Describe(volume.Slot!, volume.Mark.Text));
+        : marked.Exists(volume => volume.Mark!.Kind is LiveKind.Spare or LiveKind.Pull
+            || work.Find(volume.Parent)?.Slot?.Description == SnapshotLabel.Describe(volume.Slot!, volume.Mark.Text));
 
     /// <returns>The step with which its mark goes.</returns>
     async Task<Func<Task>> ChangeAsync(VolumeInfo volume, bool isDecided, LiveEnding how)

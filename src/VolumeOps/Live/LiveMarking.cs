@@ -137,7 +137,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         }
     }
 
-    void CheckJoin(VolumeInfo upper, VolumeInfo lower, bool pulls)
+    public void CheckJoin(VolumeInfo upper, VolumeInfo lower, bool pulls)
     {
         ImageWork.Usable(lower, "cannot be merged");
         if (pulls)

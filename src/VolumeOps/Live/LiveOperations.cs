@@ -13,6 +13,7 @@ sealed class LiveOperations
     readonly LiveMarking marking;
     readonly LiveConclusion conclusion;
     readonly ImageDrift drift;
+    readonly IVolumeImager imager;
     readonly IChoice choice;
     readonly TimeProvider clock;
     readonly ILogger log;
@@ -25,7 +26,7 @@ sealed class LiveOperations
     public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea ground, IChoice choice,
         TimeProvider clock, ILogger log, MoveTarget arrivals)
     {
-        (this.work, this.choice, this.clock, this.log) = (work, choice, clock, log);
+        (this.work, this.choice, this.clock, this.log, this.imager) = (work, choice, clock, log, imager);
         marking = new LiveMarking(work, create, arrivals);
         conclusion = new LiveConclusion(work, imager, new DecisionStore(ground));
         drift = new ImageDrift(work, imager);
@@ -56,6 +57,22 @@ sealed class LiveOperations
 
     public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => WholeAsync(operation => Stopped.RevertAsync(asked, operation));
 
+    /// <remarks>Other steps do not wait for the copy.</remarks>
+    public async Task<VolumeInfo> PullAsync(VolumeChange.Pull asked, IProgress<double>? progress)
+    {
+        var (operation, top) = (NewOperation(), Guid.Empty);
+        try
+        {
+            top = await new StoppedPull(work, marking, imager.Content).RunAsync(asked, operation, progress ?? new Progress<double>());
+        }
+        finally
+        {
+            // As without a QEMU: the conclusion writes the header.
+            await AloneAsync(() => Open().Contains(operation) ? conclusion.EndAsync(operation, LiveEnding.Abandoned) : Task.CompletedTask);
+        }
+        return work.Find($"{top}");
+    }
+
     /// <summary>For as long as the term lasts: ends operations whose volumes no host uses.</summary>
     public async Task RecoverAsync(CancellationToken stop)
     {
@@ -78,6 +95,8 @@ sealed class LiveOperations
     }
 
     public Task RecoverOnceAsync() => EndIdleAsync(Open());
+
+    ulong NewOperation() => BitConverter.ToUInt64(RandomIdentity.Bytes(choice, sizeof(ulong)));
 
     List<ulong> Open() => [.. work.Volumes.Select(volume => volume.Mark).Where(mark => mark is { Kind: not LiveKind.Unknown }).Select(mark => mark!.Operation).Distinct()];
 
@@ -137,7 +156,7 @@ sealed class LiveOperations
 
     async Task<VolumeInfo> WholeAsync(Func<ulong, Task<Guid>> begin)
     {
-        var (operation, top) = (BitConverter.ToUInt64(RandomIdentity.Bytes(choice, sizeof(ulong))), Guid.Empty);
+        var (operation, top) = (NewOperation(), Guid.Empty);
         await AloneAsync(async () =>
         {
             try

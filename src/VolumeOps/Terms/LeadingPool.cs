@@ -103,6 +103,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeOnceAsync(asked, progress))
             .On(async (VolumeChange.Freeze asked) => Describe(await live.TakeSnapshotAsync(asked)))
             .On(async (VolumeChange.Revert asked) => Describe(await live.RevertAsync(asked)))
+            .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) => Describe(await live.PullAsync(asked, progress)))
             .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
             .On((CreateLeaseRequest asked) => Leases.CreateAsync(asked.Name, asked.Request))

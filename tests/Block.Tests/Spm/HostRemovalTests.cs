@@ -54,6 +54,31 @@ public sealed class HostRemovalTests
         }
     }
 
+    /// <summary>More than there are host ids.</summary>
+    [Fact(Explicit = true)]
+    [Trait("suite", "sim")]
+    public async Task Three_hundred_hosts_replace_each_other_under_one_name()
+    {
+        var (lun, spm, term) = await PoolWithAsync(hasStopped: true);
+        for (var round = 1ul; round <= 300; round++)
+        {
+            Assert.Equal(new ForgetHostReply(2, "gone"), await ForgetAsync(spm, term, "gone"));
+            var domain = await PoolDomain.OpenAsync(lun.OpenAgain());
+            var machine = new HostIdentity(await NextHostIdAsync(lun), "gone", "/s", Guid.NewGuid(), Guid.NewGuid(), "http://gone", "test");
+            var next = new Membership(domain, machine, domain.Timing, clock, new TestChoice(round));
+            var joining = next.JoinAsync(CancellationToken.None);
+            while (!joining.IsCompleted)
+            {
+                await clock.PassAsync(spm, TimeSpan.FromSeconds(1));
+            }
+            await joining;
+            Assert.Equal(1 + 2 * round, next.Generation);
+            await next.LeaveAsync();
+            domain.UnlockHostId(machine.HostId);
+            await clock.PassAsync(spm, TimeSpan.FromSeconds(5));
+        }
+    }
+
     static async Task<int> NextHostIdAsync(MemoryLun lun)
     {
         using var again = lun.OpenAgain();

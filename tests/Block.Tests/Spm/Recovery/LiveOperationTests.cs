@@ -24,6 +24,7 @@ public sealed class LiveOperationTests
     [InlineData("commit middle", "db db@b, log")]
     [InlineData("pull", "db db@a, log")]
     [InlineData("stopped snapshot", "db db@c db@b db@a, log log@c")]
+    [InlineData("stopped pull", "db db@a, log")]
     [InlineData("revert", "db db@a, log")]
     public async Task Wherever_the_SPM_dies_the_verdict_decides(string operation, string after)
     {
@@ -45,7 +46,7 @@ public sealed class LiveOperationTests
             var chains = ((string[])["db", "log"]).Select(disk => next.Work.Chain(next.Work.Find(disk))).ToList();
             var found = string.Join(", ", chains.Select(chain => string.Join(' ', chain.Select(volume => volume.Alias))));
             var isDecided = !dies
-                || (operation is "stopped snapshot" or "revert" ? found == after
+                || (operation is "stopped snapshot" or "stopped pull" or "revert" ? found == after
                 : await new DecisionStore(next.Domain).HasAsync(Host, Operation));
             Assert.True(found == (isDecided ? after : Before), $"after {writes} writes: {found}; {string.Join("; ", next.Notes)}");
             Assert.Equal(chains.Sum(chain => chain.Count), next.Work.Volumes.Count);
@@ -92,6 +93,11 @@ public sealed class LiveOperationTests
 
     static async Task ActAsync(TestTerm term, string operation)
     {
+        if (operation == "stopped pull")
+        {
+            await term.Live.PullAsync(new VolumeChange.Pull("b") { Volume = "db" }, null);
+            return;
+        }
         if (operation is "stopped snapshot" or "revert")
         {
             await (operation == "revert" ? term.Live.RevertAsync(new("a") { Volume = "db" }) : term.Live.TakeSnapshotAsync(new("c", ["log"]) { Volume = "db" }));

@@ -1,0 +1,49 @@
+namespace OvirtSpm.VolumeOps.Live;
+
+/// <summary>Pulls the newest snapshot of a disk that no guest uses, up to its verdict. <see cref="LiveConclusion"/> does the rest.</summary>
+/// <remarks>Copying does not change what the disk reads as, so it needs no record. The mark follows it, and is the verdict.</remarks>
+sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
+{
+    /// <returns>The disk.</returns>
+    public async Task<Guid> RunAsync(VolumeChange.Pull asked, ulong operation, IProgress<double> progress)
+    {
+        var (upper, lower) = SnapshotList.Find(work.Chain(work.Find(asked.Volume)), asked.Snapshot);
+        using var locked = work.Locks.Take([upper.Uuid, lower.Uuid]);
+        await using var hold = await work.HoldAsync([upper, lower]);
+        upper = ImageWork.Expect(work.Find(upper.Name), asked.ExpectedGeneration);
+        if (upper.Parent != lower.Uuid || work.ChildrenOf(upper).Count > 0 || upper.Slot?.Role == VolumeRole.Shared || work.IsInUse(upper))
+        {
+            throw Refusal.Conflict($"'{asked.Snapshot}' is not the newest snapshot of an idle disk, so only a running guest can pull it. "
+                + "Delete it with 'spm snapshot delete'.");
+        }
+        marking.CheckJoin(upper, work.Find(lower.Name), pulls: true);
+        var mark = new LiveMark(LiveKind.Pull, 0, operation, lower.Name);
+        ImageWork.RefuseOverfull(upper, "cannot be merged", mark.On);
+
+        await CopyAsync(upper, progress);
+        await work.WriteSlotAsync(upper, slot => mark.On(ImageWork.Raise(slot, asked.ExpectedGeneration)));
+        return upper.Uuid;
+    }
+
+    async Task CopyAsync(VolumeInfo upper, IProgress<double> progress)
+    {
+        var layers = work.Chain(upper).Select(work.Layer).ToList();
+        var most = CowSizes.MaximumBytes(upper.Slot!.CapacityBytes, work.ExtentBytes);
+        layers[0] = layers[0] with { SizeBytes = Math.Max(layers[0].SizeBytes, most) };
+        var growing = Task.CompletedTask;
+        try
+        {
+            await tool.PullAsync(layers, async bytes =>
+            {
+                await (growing = work.ExtendAsync(upper, CowSizes.RoundUp(bytes, work.ExtentBytes)));
+                return work.Layer(upper).Segments;
+            }, work.MayWrite, progress);
+        }
+        catch (Refusal)
+        {
+            // QEMU knows only that a write failed.
+            await growing;
+            throw;
+        }
+    }
+}
