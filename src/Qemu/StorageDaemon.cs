@@ -120,7 +120,8 @@ sealed class StorageDaemon : IAsyncDisposable
     }, progress, CancellationToken.None);
 
     async Task CopyAsync(
-        string command, ImageLayer from, ImageLayer to, Action<Utf8JsonWriter> arguments, IProgress<double> progress, CancellationToken stop)
+        string command, ImageLayer from, ImageLayer to, Action<Utf8JsonWriter> arguments, IProgress<double> progress,
+        CancellationToken stop)
     {
         var what = $"the content of volume {from.Volume} could not be written into {to.Volume}";
         try

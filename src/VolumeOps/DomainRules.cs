@@ -36,13 +36,13 @@ static class DomainRules
     }
 
     /// <summary>Checks a request that changes the rules or enlarges a disk.</summary>
-    public static async Task BeforeAsync(IPoolRequest request, ImageWork work, IControlArea area)
+    public static async Task BeforeAsync(IPoolRequest request, ImageWork work, IControlArea area, TimeProvider clock)
     {
         switch (request)
         {
             case SpaceRequest asked:
                 Check(asked, isOnLun: true);
-                await (IsGated(asked) ? ReleaseGate.RequireAsync(area, "the rules were not changed") : Task.CompletedTask);
+                await (IsGated(asked) ? ReleaseGate.RequireAsync(area, "the rules were not changed", clock) : Task.CompletedTask);
                 if (asked.MaxDiskBytes is { } limit && work.Volumes.FirstOrDefault(one => one.Slot?.CapacityBytes > limit) is { } larger)
                 {
                     throw Refusal.Conflict($"the rules were not changed: volume {larger.Name} has a virtual size of "

@@ -54,8 +54,8 @@ static class TestDomain
     }
 
     public static async Task<TestTerm> LeadAsync(
-        MemoryLun lun, ulong epoch = 2, Func<bool>? holds = null, int host = 1, TimeProvider? clock = null, Func<ConfirmOutcome>? confirm = null,
-        ILun? all = null)
+        MemoryLun lun, ulong epoch = 2, Func<bool>? holds = null, int host = 1, TimeProvider? clock = null,
+        Func<ConfirmOutcome>? confirm = null, ILun? all = null)
     {
         var domain = await PoolDomain.OpenAsync(all ?? lun);
         var fence = Fence(epoch, holds, clock, confirm);

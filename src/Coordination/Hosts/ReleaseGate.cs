@@ -3,20 +3,44 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <summary>R41: refuses changes that a node of an earlier release would mishandle.</summary>
 static class ReleaseGate
 {
+    const int Looks = 25;
+
+    static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(200);
+
     /// <summary>Stopped hosts count, too: they may come back.</summary>
     /// <param name="what">What is not done, such as "the rules were not changed".</param>
+    /// <param name="clock">For a short wait: a node writes its member record a moment after it has joined.</param>
     /// <exception cref="Refusal">A host has not announced that it supports the change.</exception>
-    public static async Task RequireAsync(IControlArea area, string what)
+    public static async Task RequireAsync(IControlArea area, string what, TimeProvider? clock = null)
     {
-        var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
-        var earlier = (await new HostRecordStore(area).ReadAllAsync()).Select(pair => pair.Newest).OfType<HostRecord>()
-            .Where(host => host.Url.Length > 0
-                && !(members[host.Host - 1].Newest is { FollowsStorageChanges: true } member && member.Generation >= host.Generation))
-            .Select(host => KnownHost.Call(host.Host, host.Name)).ToList();
+        var hosts = await UnannouncedAsync(area);
+        for (var look = 0; clock is not null && look < Looks && await AreJoiningAsync(area, hosts); look++)
+        {
+            await Task.Delay(LookPause, clock);
+            hosts = await UnannouncedAsync(area);
+        }
+        var earlier = hosts.ConvertAll(one => KnownHost.Call(one.Host.Host, one.Host.Name));
         if (earlier.Count > 0)
         {
             throw Refusal.Conflict($"{what}: the node on {string.Join(" and on ", earlier)} is of an earlier release, or has not finished "
                 + "starting. Upgrade and start it; remove a host that no longer exists with 'spm host forget'.");
         }
+    }
+
+    static async Task<bool> AreJoiningAsync(IControlArea area, List<(HostRecord Host, MemberRecord? Member)> hosts) =>
+        hosts.Count > 0 && await HostWatch.HeldAsync(area) is var held
+        && hosts.TrueForAll(one => one.Member is null && held.Any(holder => holder.HostId == one.Host.Host));
+
+    /// <returns>Each with its member record of the same generation, if it has one.</returns>
+    static async Task<List<(HostRecord Host, MemberRecord? Member)>> UnannouncedAsync(IControlArea area)
+    {
+        var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
+        return
+        [
+            .. (await new HostRecordStore(area).ReadAllAsync()).Select(pair => pair.Newest).OfType<HostRecord>()
+                .Select(host => (Host: host, Member: members[host.Host - 1].Newest is { } last && last.Generation >= host.Generation
+                    ? last : null))
+                .Where(one => one.Host.Url.Length > 0 && one.Member?.FollowsStorageChanges != true),
+        ];
     }
 }

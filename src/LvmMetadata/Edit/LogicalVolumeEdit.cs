@@ -131,7 +131,8 @@ internal static class LogicalVolumeEdit
         List<LvSegment> segments = [];
         foreach (var run in runs)
         {
-            if (segments is [.., { Areas: [var area] } last] && (area.PvIndex, area.StartExtent + last.ExtentCount) == (run.PvIndex, run.Start))
+            if (segments is [.., { Areas: [var area] } last]
+                && (area.PvIndex, area.StartExtent + last.ExtentCount) == (run.PvIndex, run.Start))
             {
                 segments[^1] = last with { ExtentCount = last.ExtentCount + run.Length };
             }

@@ -121,7 +121,8 @@ public sealed class NewPhysicalVolume
             return;
         }
         var zeros = DiskMemory.Allocate(NoteAt + NoteBytes);
-        foreach (var offset in label.MetadataAreas.Select(area => area.OffsetBytes).Prepend(0).Where(at => at <= pv.SizeBytes - zeros.Length))
+        var offsets = label.MetadataAreas.Select(area => area.OffsetBytes).Prepend(0);
+        foreach (var offset in offsets.Where(at => at <= pv.SizeBytes - zeros.Length))
         {
             await (guard.Issue(() => pv.WriteAsync(offset, zeros)) ?? throw new IOException("the lease's deadline has passed"));
         }

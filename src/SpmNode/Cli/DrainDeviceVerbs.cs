@@ -19,7 +19,8 @@ static class DrainDeviceVerbs
             await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
             var (name, asJson) = (NameOf(parsed.GetValue(device)!), parsed.GetValue(json));
             var drain = new DeviceDrain(node, name, stop);
-            var reply = parsed.GetValue(cancel) ? await drain.CancelAsync() : await TerminalProgress.RunAsync("draining", asJson, drain.RunAsync);
+            var reply = parsed.GetValue(cancel) ? await drain.CancelAsync()
+                : await TerminalProgress.RunAsync("draining", asJson, drain.RunAsync);
             Output.Say(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
                 : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));
         });

@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>Pulls the newest snapshot of a disk that no guest uses, up to its verdict. <see cref="LiveConclusion"/> does the rest.</summary>
+/// <summary>Pulls the newest snapshot of an inactive disk, up to its verdict. <see cref="LiveConclusion"/> does the rest.</summary>
 /// <remarks>Copying does not change what the disk reads as, so it needs no record. The mark follows it, and is the verdict.</remarks>
 sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
 {

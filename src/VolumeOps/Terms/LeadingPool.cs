@@ -38,7 +38,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
         await (request is ExtendVolumeRequest or FenceHostRequest or { OnlyReads: true } ? parts : Full).Drift.BeforeAsync(request);
-        await DomainRules.BeforeAsync(request, parts.Work, area);
+        await DomainRules.BeforeAsync(request, parts.Work, area, clock);
         return await parts.Handlers.AnswerAsync(request, progress, stop);
     }
 

@@ -57,8 +57,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
 
     /// <param name="mapper">The kernel of its machine, when it maps volumes.</param>
     /// <param name="holds">What comes behind the end of those waits.</param>
-    public static async Task<TestHost> JoinAsync(MemoryLun lun, int hostId, IDeviceMapper? mapper = null, bool holds = false, bool auto = false,
-        ILun? all = null)
+    public static async Task<TestHost> JoinAsync(
+        MemoryLun lun, int hostId, IDeviceMapper? mapper = null, bool holds = false, bool auto = false, ILun? all = null)
     {
         var host = new TestHost(lun, await PoolDomain.OpenAsync(all ?? lun), hostId, mapper, holds, auto);
         var join = host.Membership.JoinAsync(CancellationToken.None);

@@ -75,7 +75,8 @@ public sealed class DomainRulesTests
         await new HostRecordStore(term.Domain).PublishAsync(
             sequence => new HostRecord(id, 7, 2, sequence, machine, machine, "rack7", "http://rack7", "1.0.0", WatchdogKind.None, 0, 1), 7);
         Task AnnounceAsync(ulong generation, bool knows) => new MemberRecordStore(term.Domain).PublishAsync(
-            7, sequence => new MemberRecord(id, 7, generation, sequence, machine, new string('A', 64), "", 0, FollowsStorageChanges: knows));
+            7, sequence => new MemberRecord(
+                id, 7, generation, sequence, machine, new string('A', 64), "", 0, FollowsStorageChanges: knows));
 
         await AnnounceAsync(1, knows: true);
         await RefusedAsync("'rack7' (host id 7)", pool.AskAsync(new SpaceRequest(State: "closed")));

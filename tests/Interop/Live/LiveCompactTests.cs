@@ -66,13 +66,14 @@ public sealed class LiveCompactTests
 
         async Task EachQuarterAsync(string command)
         {
-            foreach (var line in Enumerable.Range(1, quarters).Select(at => $"qemu-io -d disk0/virtio-backend \"{command} {256 * at}M 256M\""))
+            for (var at = 1; at <= quarters; at++)
             {
+                var line = $"qemu-io -d disk0/virtio-backend \"{command} {256 * at}M 256M\"";
                 await pool.Guest.AskAsync("human-monitor-command", new { CommandLine = line });
             }
         }
 
-        async Task<long> StoredBytesAsync() =>
-            long.Parse((await pool.Cluster.Children.RunAsync("du", ["-sB1", pool.Cluster.Lun], Hang.Limit, default)).Output.Split('\t')[0], null);
+        async Task<long> StoredBytesAsync() => long.Parse(
+            (await pool.Cluster.Children.RunAsync("du", ["-sB1", pool.Cluster.Lun], Hang.Limit, default)).Output.Split('\t')[0], null);
     }
 }

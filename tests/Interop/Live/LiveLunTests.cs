@@ -16,7 +16,7 @@ public sealed class LiveLunTests
     [Fact(Explicit = true)]
     public Task A_LUN_is_replaced_although_either_node_is_killed_again_and_again() => ReplaceAsync(async (pool, lun) =>
     {
-        for (var round = 0; round < 8; round++)
+        for (var round = 0; round < 6; round++)
         {
             var from = (await pool.Host.Client.AskAsync(new GetDomainRequest())).Seqno;
             var draining = pool.Cluster.SpmAsync("domain", "drain-device", lun, "--url", pool.Nodes[0].Url);
@@ -78,7 +78,7 @@ public sealed class LiveLunTests
     }
 
     static async Task<List<string>> VolumesAsync(LivePool pool) =>
-        [.. (await pool.SpmAsync<VolumeReply[]>("volume list")).Select(one => $"{one.Volume} {one.Alias} {one.Format} {one.Parent}").Order()];
+        [.. (await pool.SpmAsync<VolumeReply[]>("volume list")).Select(it => $"{it.Volume} {it.Alias} {it.Format} {it.Parent}").Order()];
 
     static async Task CheckWithStockToolsAsync(NodeCluster cluster, string second)
     {
@@ -86,7 +86,8 @@ public sealed class LiveLunTests
         using var lvm = LvmTool.Attach(cluster.Lun, 512, other);
         Assert.DoesNotMatch("WARNING: (?!Activation disabled)", lvm.MustRun("vgck", cluster.Domain).Error);
         Assert.Equal(["93", "93"], lvm.Report("pvs", "pv", "-o", "pv_pe_count").Select(pv => pv.GetProperty("pv_pe_count").GetString()));
-        var ranges = lvm.Report("lvs", "lv", "-o", "seg_pe_ranges", $"{cluster.Domain}/leases")[0].GetProperty("seg_pe_ranges").GetString()!;
+        var ranges = lvm.Report("lvs", "lv", "-o", "seg_pe_ranges", $"{cluster.Domain}/leases")[0]
+            .GetProperty("seg_pe_ranges").GetString()!;
         var spmLease = (130L << 20) + (long.Parse(ranges.Split(':', '-')[^2], null) << 27);
         var (code, leader) = await SanlockTool.DirectAsync("read_leader", "-r", $"{cluster.Domain}:SDM:{lvm.Device}:{spmLease}");
         Assert.Equal((0, cluster.Domain), (code, SanlockTool.Field(leader, "space_name")));

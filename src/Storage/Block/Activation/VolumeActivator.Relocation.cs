@@ -33,7 +33,8 @@ sealed partial class VolumeActivator
     /// <summary>The commit that relocates it may have an unknown outcome, and can then take effect until the next takeover.</summary>
     static void RefuseRelocating(VolumeGroup group, Guid volume)
     {
-        if (IsDraining(group) && VolumeTags.CopyOf(volume, group.Epoch ?? 0) is var tag && group.LogicalVolumes.Any(lv => lv.Tags.Contains(tag)))
+        if (IsDraining(group) && VolumeTags.CopyOf(volume, group.Epoch ?? 0) is var tag
+            && group.LogicalVolumes.Any(lv => lv.Tags.Contains(tag)))
         {
             throw Refusal.Conflict($"volume {volume} is being moved to another LUN; try again in a moment.");
         }

@@ -91,8 +91,6 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     {
         lock (guard)
         {
-            // The operator may just have connected what was missing.
-            missing.Clear();
             return closed ? Task.CompletedTask : Task.WhenAll(others.Values.Prepend(first).Select(lun => lun.RefreshSizeAsync()));
         }
     }

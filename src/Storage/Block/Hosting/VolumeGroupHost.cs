@@ -59,7 +59,8 @@ sealed class VolumeGroupHost(
     public void Begun() => takeover.Begun();
 
     public ILeadingPool PoolOf(ITerm term) =>
-        new BlockStoragePool((SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync);
+        new BlockStoragePool(
+            (SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync);
 
     public async Task RestoreAsync()
     {

@@ -31,6 +31,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         .On(async (JournalRequest _) => await JournalView.ReadAsync(await pool(), (await view()).Group))
         .On(async (EventsRequest asked) => asked.Choose(await (events ??= new EventView(new EventArea(await pool()))).ReadAsync()))
         .On(async (GuardRequest _) => DescribeGuard(await view()))
+        .On(Task<DeviceViewReply> (DeviceViewRequest _) => throw Refusal.Unsupported("only a node reports its view of the LUNs."))
         .On(async (GarbageRequest _) => await FindGarbageAsync(await pool()));
 
     static Task<CheckReport> CheckAsync(DomainView view, string reference) => DiskCheck.RunAsync(view.Find(reference), view.Volumes, async layer =>

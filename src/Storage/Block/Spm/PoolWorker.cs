@@ -31,7 +31,8 @@ sealed class PoolWorker(
     public VolumeGroup Current => store.Current;
 
     /// <param name="records">R24: for the journal, in the same flush; void unless the change takes effect.</param>
-    public Task<PoolResult> SubmitAsync(string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
+    public Task<PoolResult> SubmitAsync(
+        string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
         SubmitAsync(new PoolRequest(what, apply, [.. records]));
 
     public async Task<PoolResult> SubmitAsync(PoolRequest request)

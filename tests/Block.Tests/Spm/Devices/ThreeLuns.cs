@@ -73,7 +73,8 @@ sealed class ThreeLuns(MemoryLun[] luns)
     {
         var made = new ThreeLuns([new() { Path = "a" }, new(20 * Gib) { Path = "b" }, new() { Path = "c" }]);
         await TestDomain.Creator(made.Open(made.Luns[0])).CreateAsync(
-            new DomainOptions(TestDomain.Uuid, IoTimeoutSeconds: 1, WatchdogTimeoutSeconds: 0, ExtentSizeBytes: Extent) { Others = ["b", "c"] });
+            new DomainOptions(TestDomain.Uuid, IoTimeoutSeconds: 1, WatchdogTimeoutSeconds: 0, ExtentSizeBytes: Extent)
+                { Others = ["b", "c"] });
         await made.BeginAsync(2);
         await made.Pool.AskAsync(TestTerm.Request(Disk, "raw", 2 * Extent));
         var piece = made.Term.Domain.Devices.Table(made.Group, made.Group.Find($"{Disk}")!).FirstPiece(Extent, 4096);

@@ -56,7 +56,8 @@ sealed class DeviceGrowth(SpmTerm term, HostViews hosts)
                 throw Refusal.Conflict($"{lun.Path}: {What}: {domain.Devices.Missing().FirstOrDefault() ?? pv.SectionName} is not visible "
                     + "on this host. Connect it, or specify its path with --device.");
             }
-            var (found, problem) = await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes);
+            var (found, problem) =
+                await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes);
             if (problem is not null)
             {
                 throw Refusal.Conflict($"{lun.Path}: {What}: {problem}. Nothing was written.");

@@ -121,6 +121,6 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
             ?? throw Refusal.NotFound($"'{device}' is not a LUN of this domain. Specify one of these by path or UUID: "
                 + $"{string.Join(", ", all.Select(one => $"{Devices.PathOf(one)} ({one.Uuid})"))}.");
         return pv.Index > 0 ? pv : throw Refusal.Conflict($"{Devices.PathOf(pv)} is the domain's first LUN, which holds the metadata "
-            + "and the leases, and cannot be drained or removed. Move the disks to another domain instead.");
+            + "and the leases, and cannot be drained or removed. Use 'spm domain drain' to move the disks to another domain.");
     }
 }

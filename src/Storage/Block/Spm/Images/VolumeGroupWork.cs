@@ -106,7 +106,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     }
 
     /// <returns>The group as it was committed.</returns>
-    public Task<VolumeGroup> CommitAsync(string what, string volume, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
+    public Task<VolumeGroup> CommitAsync(
+        string what, string volume, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
         term.CommitAsync($"{what} {volume}", $"the step '{what}' failed for volume {volume}", apply, records);
 
     Task TagAsync(VolumeInfo volume, VolumeTags tags, string what)
