@@ -12,7 +12,7 @@ static class HostWatchdog
     {
         var problem = Problem(Device)
             ?? (WatchdogFile.IsActive(WatchdogFile.FirstWatchdog) ? $"{Device} is in use, for example by systemd or watchdog-mux" : null);
-        return (Problem("wdmd") is null ? "wdmd" : problem is null ? Device : null) is { } usable
+        return (Problem("wdmd") is null ? "wdmd" : Problem("pve") is null ? "pve" : problem is null ? Device : null) is { } usable
             ? (usable, $"{usable}: resets this host if it hangs")
             : ("none", $"none: {problem}. If this host hangs, a late write may reach the LUN");
     }
@@ -22,6 +22,8 @@ static class HostWatchdog
     public static string? Problem(string setting) =>
         setting == "wdmd" ? File.Exists(WdmdWatchdog.DefaultSocket) ? null
             : $"wdmd is not running ({WdmdWatchdog.DefaultSocket} does not exist)"
+        : setting == "pve" ? File.Exists(MuxWatchdog.DefaultSocket) ? null
+            : $"watchdog-mux is not running ({MuxWatchdog.DefaultSocket} does not exist)"
         : !File.Exists(setting) ? $"{setting} does not exist; load its driver"
         : new WatchdogFile(setting).IsUnstoppable ? $"{setting} cannot be stopped once opened (nowayout); "
             + "load its driver with nowayout=0" : null;

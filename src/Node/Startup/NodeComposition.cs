@@ -104,6 +104,8 @@ static class NodeComposition
     {
         "none" => (WatchdogKind.None, ground.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
         "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)),
+        // Earlier releases reject a host record with a kind that they do not know.
+        "pve" => (WatchdogKind.Device, new MuxWatchdog(MuxWatchdog.DefaultSocket, ThisHost.BootClock, log)),
         var path => (WatchdogKind.Device, new DeviceWatchdog(new WatchdogFile(path), ThisHost.BootClock, log)),
     };
 

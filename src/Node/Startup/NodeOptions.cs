@@ -65,7 +65,7 @@ sealed class NodeOptions
     [Description("serve guests' sockets with io_uring if the kernel allows it; false: use threads, which is slower")]
     public bool Ring { get; set; } = true;
 
-    /// <summary>R21: <c>none</c> (unsafe), <c>wdmd</c>, or the path of a watchdog device such as <c>/dev/watchdog</c>.</summary>
+    /// <summary>R21: <c>none</c> (unsafe), <c>wdmd</c>, <c>pve</c>, or the path of a device such as <c>/dev/watchdog</c>.</summary>
     public string Watchdog { get; set; } = "none";
 
     /// <summary>R39.</summary>

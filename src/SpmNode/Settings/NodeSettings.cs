@@ -56,7 +56,7 @@ static class NodeSettings
     {
         Description = "with dm: writes beyond the end of a volume also wait for space instead of pausing the guest",
     };
-    static readonly Option<string?> watchdog = new("--watchdog") { Description = "none (unsafe), wdmd, or a device such as /dev/watchdog" };
+    static readonly Option<string?> watchdog = new("--watchdog") { Description = "none (unsafe), wdmd, pve, or the path of a device" };
     static readonly Option<string?> sleep = new("--sleep") { Description = "logind (hand over before this host suspends) or none" };
     static readonly Option<double?> holdLimit = new("--hold-limit")
     {
@@ -170,10 +170,10 @@ static class NodeSettings
             throw Refusal.Invalid("--tail applies only to volumes that the kernel maps: use it with --activation dm. With nbd, writes "
                 + "beyond the end always wait.");
         }
-        if (options.Watchdog is not ("none" or "wdmd") && !Path.IsPathFullyQualified(options.Watchdog))
+        if (options.Watchdog is not ("none" or "wdmd" or "pve") && !Path.IsPathFullyQualified(options.Watchdog))
         {
             throw Refusal.Invalid(
-                $"'{options.Watchdog}' is not a watchdog: use --watchdog none, wdmd, or the full path of a device such as /dev/watchdog.");
+                $"'{options.Watchdog}' is not a watchdog: use --watchdog none, wdmd, pve, or a full path such as /dev/watchdog.");
         }
         if (options.Loopback is not ("owner" or "open"))
         {

@@ -13,7 +13,7 @@ static class InitVerbs
     };
     static readonly Option<string?> watchdog = new("--watchdog")
     {
-        Description = "none, wdmd, or a device such as /dev/watchdog; detected by default",
+        Description = "none, wdmd, pve, or a device such as /dev/watchdog; detected by default",
     };
     static readonly Option<string> config = new("--config")
     {

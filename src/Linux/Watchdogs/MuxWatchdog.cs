@@ -1,0 +1,124 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Leases;
+
+namespace OvirtSpm.Linux.Watchdogs;
+
+/// <summary>The watchdog of a Proxmox VE host, whose daemon watchdog-mux always holds the device.</summary>
+/// <remarks>
+/// A connection is a client. Any byte renews it for 60 s, after which the device fires within 10 s. A client that disconnects without
+/// sending <c>V</c> last resets the host. The timeout is fixed, so for a W below <see cref="ResetAfter"/> the renewals stop before the
+/// deadline (R21).
+/// </remarks>
+public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogger log) : IWatchdog, IDisposable
+{
+    public const string DefaultSocket = "/run/watchdog-mux.sock";
+
+    /// <summary>The daemon counts whole seconds, and checks once a second.</summary>
+    static readonly TimeSpan ResetAfter = TimeSpan.FromSeconds(72);
+
+    /// <summary>The daemon feeds the device only after a second without messages, so frequent renewals would reset the host.</summary>
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    /// <summary>With less, the client would expire before a node that has lost its storage disarms it at the deadline.</summary>
+    static readonly TimeSpan ShortestTimeout = TimeSpan.FromSeconds(30);
+
+    readonly Lock gate = new();
+    TimeSpan lead = ResetAfter, renewUntil;
+    Socket? client;
+    ITimer? timer;
+
+    public bool IsUnsafe => false;
+
+    public string Name => "pve";
+
+    public bool IsArmed => Volatile.Read(ref client) is not null;
+
+    bool MayRenew => bootClock.GetElapsedTime(0) < renewUntil;
+
+    public string? Prepare(LeaseTiming timing)
+    {
+        // The deadline of a healthy node is always at least half of its lease away.
+        var needed = Math.Max(ShortestTimeout.TotalSeconds, (ResetAfter - timing.Expiry / 2).TotalSeconds);
+        if (timing.WatchdogTimeout.TotalSeconds < needed)
+        {
+            return $"watchdog-mux needs up to {ResetAfter.TotalSeconds:0} s to reset this host, which is too long for this pool. "
+                + $"Use a pool with a --watchdog-timeout of at least {needed:0}.\n{timing.Explain()}";
+        }
+        lock (gate)
+        {
+            lead = timing.WatchdogTimeout < ResetAfter ? ResetAfter - timing.WatchdogTimeout : TimeSpan.Zero;
+            var problem = Connect();
+            Disarm();
+            return problem;
+        }
+    }
+
+    public string? Feed(TimeSpan expiresAt)
+    {
+        lock (gate)
+        {
+            renewUntil = expiresAt - lead;
+            return IsArmed ? null : MayRenew ? Connect() : "the lease ends too soon for watchdog-mux to reset this host in time";
+        }
+    }
+
+    public void Disarm()
+    {
+        lock (gate)
+        {
+            Send("V"u8);
+            Close();
+        }
+    }
+
+    public void Dispose() => Disarm();
+
+    string? Connect()
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
+        try
+        {
+            socket.Connect(new UnixDomainSocketEndPoint(socketPath));
+            (client, timer) = (socket, bootClock.CreateTimer(_ => Renew(), null, Interval, Timeout.InfiniteTimeSpan));
+            return null;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            return $"watchdog-mux does not respond at {socketPath}. Start it, or choose another --watchdog";
+        }
+    }
+
+    void Renew()
+    {
+        lock (gate)
+        {
+            if (MayRenew)
+            {
+                Send("\0"u8);
+            }
+            timer?.Change(Interval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    void Send(ReadOnlySpan<byte> message)
+    {
+        try
+        {
+            client?.Send(message);
+        }
+        catch (SocketException failed)
+        {
+            log.Fail($"the connection to watchdog-mux was lost, so this host may be reset: {failed.Message}");
+            Close();
+        }
+    }
+
+    void Close()
+    {
+        timer?.Dispose();
+        client?.Dispose();
+        (client, timer) = (null, null);
+    }
+}
