@@ -6,7 +6,7 @@ namespace OvirtSpm.Contracts;
 /// <param name="As">Only <c>image</c>: the manager's QEMU opens the image itself.</param>
 /// <param name="Incoming">The disk's guest is about to migrate here. The disk follows without another request.</param>
 /// <param name="Qmp">
-/// A QMP socket of the guest for the node alone; it need not exist yet. Required with <paramref name="Incoming"/>.
+/// The guest's QMP socket, which the node only borrows; it need not exist yet. Required with <paramref name="Incoming"/>.
 /// </param>
 public sealed record AttachRequest(string As = "image", bool ReadOnly = false, bool Incoming = false, string? Qmp = null)
 {

@@ -85,7 +85,9 @@ public sealed record HostReply(
 /// <param name="ResumeBehavior">After a storage error, in oVirt's words: <c>auto_resume</c> (of a new guest unless said), <c>leave_paused</c> or <c>kill</c>.</param>
 /// <param name="KillAfterSeconds">For <c>kill</c>: the longest it may have stood and still go on.</param>
 /// <param name="Agent">Socket of its guest agent.</param>
-public sealed record WatchGuestRequest(string Qmp, string? Name, string? ResumeBehavior = null, double? KillAfterSeconds = null, string? Agent = null);
+/// <param name="Borrowed">The socket belongs to a manager: the node polls it and never stays connected. The first request decides.</param>
+public sealed record WatchGuestRequest(
+    string Qmp, string? Name, string? ResumeBehavior = null, double? KillAfterSeconds = null, string? Agent = null, bool Borrowed = false);
 
 /// <param name="Why">Why it stands, or why nothing is done for it.</param>
 /// <param name="StorageError">It stands because I/O on a disk of this pool failed.</param>

@@ -9,6 +9,7 @@ namespace OvirtSpm.Contracts;
 /// <param name="From">Of a template that was, or will be, copied from elsewhere.</param>
 /// <param name="Resets">Each activation begins with its template.</param>
 /// <param name="Linked">It reads from its template's address what it has not itself; 'spm volume collapse' ends that.</param>
+/// <param name="Flat">See <see cref="CreateVolumeRequest.Flat"/>; null for other volumes.</param>
 public sealed record VolumeReply(
     string Volume,
     string Image,
@@ -32,7 +33,8 @@ public sealed record VolumeReply(
     long? OwnBytes = null,
     TemplateOriginReply? From = null,
     bool? Resets = null,
-    bool? Linked = null)
+    bool? Linked = null,
+    bool? Flat = null)
 {
     /// <summary>The answer to a merge that was done before: nothing is left of this volume, and its parent has it all.</summary>
     public static VolumeReply Merged(string volume) => new(volume, "", null, "", null, "cow", "sparse", 0, 0, 0, null, "merged", [], []);
@@ -55,6 +57,13 @@ public sealed record CheckVolumeRequest(string Volume) : IPoolRequest<CheckRepor
     bool IPoolRequest.OnlyReads => true;
 }
 
+/// <summary>Corrects a volume's record after QEMU has resized its image or changed its internal snapshots.</summary>
+/// <param name="PlannedBytes">A virtual size that QEMU is about to set. The request fails if a resize to it would be refused.</param>
+public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequest<VolumeReply>
+{
+    public string Volume { get; init; } = "";
+}
+
 /// <summary>Ask for a volume. The caller chooses the uuid, so that asking twice makes one volume.</summary>
 /// <param name="VirtualSizeBytes">What the guest will see; 1 byte to 8192 GiB, rounded up to 4 KiB.</param>
 /// <param name="Format"><c>cow</c> (thin qcow2) or <c>raw</c> (preallocated).</param>
@@ -67,9 +76,10 @@ public sealed record CheckVolumeRequest(string Volume) : IPoolRequest<CheckRepor
 /// <param name="Adopt">Domains on files only: a file on the SPM's host that becomes the volume as it is, and is no more where it was.</param>
 /// <param name="Now">Domains of thin volumes only: do not wait until the template, <paramref name="Parent"/>, was fetched.</param>
 /// <param name="Unique">Refuse the creation if another volume has this alias.</param>
+/// <param name="Flat">Never part of a chain: its manager keeps snapshots inside the image, and the volume grows to hold them.</param>
 public sealed record CreateVolumeRequest(
     string Volume, string? Image, long VirtualSizeBytes, string Format, string? Alias, bool NoZero = false, string? Request = null, string? Parent = null,
-    string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false, bool Unique = false)
+    string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false, bool Unique = false, bool Flat = false)
     : IPoolRequest<VolumeReply>, ITaskRequest
 {
     string ITaskRequest.Kind => Source is null ? "create" : "copy";

@@ -24,6 +24,9 @@ interface ILiveVolume
     /// <summary>Its guests go on when this process ends.</summary>
     bool OutlivesNode { get; }
 
+    /// <summary>Updates <see cref="SizeBytes"/> from the image, if the volume is flat.</summary>
+    Task<long> ReadMaximumAsync() => Task.FromResult(SizeBytes);
+
     /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
     Task<GrowOutcome> GrowAsync(SegmentTable next);
 

@@ -25,6 +25,15 @@ public sealed partial class VolumeExport
         return Task.FromResult(true);
     }
 
+    async Task<long> ILiveVolume.ReadMaximumAsync()
+    {
+        if (options.ReadMaximum is { } read)
+        {
+            Volatile.Write(ref maximumBytes, Math.Max(await read(table), table.AllocatedBytes));
+        }
+        return SizeBytes;
+    }
+
     public async Task TurnAsync(bool readOnly, long maximumBytes)
     {
         Volatile.Write(ref this.maximumBytes, maximumBytes);

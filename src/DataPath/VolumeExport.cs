@@ -344,7 +344,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     }
 
     NbdError? RefusalOfChange(long offsetBytes, long lengthBytes, NbdError pastTheEnd) =>
-        ReadOnly ? NbdError.NotPermitted : Refusal(offsetBytes, lengthBytes, SizeBytes, pastTheEnd);
+        ReadOnly ? NbdError.NotPermitted
+        : Refusal(offsetBytes, lengthBytes, options.ReadMaximum is null ? SizeBytes : AnnouncedBytes, pastTheEnd);
 
     NbdError? Refusal(long offsetBytes, long lengthBytes, long endBytes, NbdError pastTheEnd)
     {

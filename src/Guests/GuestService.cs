@@ -214,9 +214,10 @@ sealed class GuestService(
             throw Refusal.Invalid($"'{agent}' is not the absolute path of the guest agent's socket.");
         }
         var pauses = ResumeBehaviors.Policy(request, Before(name, request.Qmp));
-        var guest = guests.GetOrAdd(name, _ => Start(name, request.Qmp, pauses));
+        var guest = guests.GetOrAdd(name, _ => Start(name, request.Qmp, pauses, request.Borrowed));
         known?.Watch.Use(pauses);
-        return (guest, ResumeBehaviors.Request(request.Qmp, name, pauses) with { Agent = request.Agent ?? Kept().Find(other => other.Name == name)?.Agent });
+        var begun = ResumeBehaviors.Request(request.Qmp, name, pauses) with { Borrowed = guest.Watch.Session is BorrowedMonitor };
+        return (guest, begun with { Agent = request.Agent ?? Kept().Find(other => other.Name == name)?.Agent });
     }
 
     /// <summary>What was asked for last: a guest's loop may not have got to it yet, and one of an earlier life may have no loop yet.</summary>
@@ -263,12 +264,16 @@ sealed class GuestService(
         }
     }
 
-    Watched Start(string name, string qmp, PausePolicy pauses)
+    Watched Start(string name, string qmp, PausePolicy pauses, bool isBorrowed)
     {
         VolumeKey? Find(NodeDescription node) => node.OpenPath is { } path ? volumeOfSocket(path) : null;
         var options = GuestWatchOptions.Default with { Pauses = pauses };
         var watch = MonitorOf(qmp) is { } monitor
             ? new GuestWatch(monitor, Find, requests, storage, Decide, clock, instruments, options with { PollInterval = LibvirtPoll })
+            : isBorrowed ? new GuestWatch(
+                new BorrowedMonitor(transport(qmp), clock), Find, requests, storage,
+                input => Decide(input with { ExtendLatency = input.ExtendLatency + BorrowedMonitor.PollInterval }), clock, instruments,
+                options with { PollInterval = BorrowedMonitor.PollInterval })
             : new GuestWatch(transport(qmp), Find, requests, storage, Decide, clock, instruments, options);
         watch.Changed += new GuestPauses(name, clock, History).Saw;
         return new Watched(name, qmp, watch, Weigh, GrowsAlone, log);

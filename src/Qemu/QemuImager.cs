@@ -18,17 +18,10 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
 
     public IImageTool Content { get; } = new QemuImageTool(space, server, scratch, clock);
 
-    public async Task<long?> CapacityAsync(ImageLayer image)
+    public async Task<Qcow2Sizes?> SizesAsync(ImageLayer image)
     {
         using var open = space.Open(image.Volume);
-        try
-        {
-            return (await Qcow2Image.OpenAsync(new VolumeImage(ServedLayers.Table(space, image)))).Header.VirtualSizeBytes;
-        }
-        catch (Qcow2Refused)
-        {
-            return null;
-        }
+        return await Qcow2Sizes.ReadAsync(new VolumeImage(ServedLayers.Table(space, image)));
     }
 
     public async Task CreateCowAsync(string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null)

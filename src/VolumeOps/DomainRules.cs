@@ -52,6 +52,9 @@ static class DomainRules
             case VolumeChange.Resize asked:
                 RefuseSize(work.Rules, asked.VirtualSizeBytes);
                 break;
+            case RefreshVolumeRequest { PlannedBytes: { } bytes }:
+                RefuseSize(work.Rules, bytes);
+                break;
             case LiveStep.Enlarge asked:
                 RefuseSize(work.Rules, asked.SizeBytes);
                 break;

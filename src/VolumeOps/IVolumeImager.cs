@@ -1,3 +1,5 @@
+using OvirtSpm.Formats.Qcow2;
+
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>The image below, as a header names it.</summary>
@@ -28,6 +30,6 @@ interface IVolumeImager
     /// <returns>Devices that take no discards, by their names.</returns>
     Task<IReadOnlyList<string>> DiscardAsync(IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Action<long>? done = null);
 
-    /// <returns>The virtual size in the header of a cow image; null if the header cannot be read.</returns>
-    Task<long?> CapacityAsync(ImageLayer image) => Task.FromResult<long?>(null);
+    /// <returns>The sizes in a cow image; null if the header cannot be read.</returns>
+    Task<Qcow2Sizes?> SizesAsync(ImageLayer image) => Task.FromResult<Qcow2Sizes?>(null);
 }

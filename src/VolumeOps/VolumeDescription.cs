@@ -20,7 +20,8 @@ static class VolumeDescription
         State(volume),
         activeOn,
         [.. volume.Problems.Select(problem => problem.Text)],
-        volume.Slot?.Description, volume.Slot?.Legality.ToString().ToLowerInvariant(), volume.Slot?.Generation);
+        volume.Slot?.Description, volume.Slot?.Legality.ToString().ToLowerInvariant(), volume.Slot?.Generation,
+        Flat: volume.Slot?.IsFlat() == true ? true : null);
 
     static string State(VolumeInfo volume) =>
         volume.Tags.Initializing ? "initializing"

@@ -16,6 +16,8 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     /// <summary>Adds to what its slot will say.</summary>
     public Func<VolumeSlot, VolumeSlot>? Amend { get; init; }
 
+    public bool IsFlat { get; init; }
+
     public string Name => Uuid.ToString();
 
     /// <summary>The most its LV may become.</summary>
@@ -36,6 +38,10 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             throw Refusal.Unsupported(
                 "--now applies to volumes created from remote templates in a domain of thin volumes. " +
                 "Templates in this domain are already present: omit --now.");
+        }
+        if (request is { Flat: true, Parent: not null })
+        {
+            throw Refusal.Invalid("a flat volume cannot have a parent. Create it as a copy, with --from.");
         }
         if (request.Image is not null && !Guid.TryParse(request.Image, out _))
         {
@@ -59,7 +65,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             format,
             format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes) : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
             request.Alias,
-            request.NoZero);
+            request.NoZero) { IsFlat = request.Flat };
         if (wanted.Alias is { } alias)
         {
             // Told before an extent is given away for it.
@@ -74,11 +80,16 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     public VolumeInfo Accept(VolumeInfo there, bool isCopy) =>
         !isCopy ? throw Refusal.Conflict(
             $"volume {Uuid} already exists; its content was not compared with the new content. Delete it first, or choose another uuid.")
-        : there.Slot is { } slot && slot.Format == Format && slot.CapacityBytes == CapacityBytes && slot.Parent == Parent ? there
+        : there.Slot is { } slot && slot.Format == Format && slot.CapacityBytes == CapacityBytes && slot.Parent == Parent
+            && slot.IsFlat() == IsFlat ? there
         : throw Refusal.Conflict($"volume {Uuid} already exists with a different size, format or parent. Choose another uuid.");
 
     /// <summary>What its slot will say.</summary>
-    public VolumeSlot Slot(Guid domain, DateTimeOffset now) => Amend is null ? PlainSlot(domain, now) : Amend(PlainSlot(domain, now));
+    public VolumeSlot Slot(Guid domain, DateTimeOffset now)
+    {
+        var slot = IsFlat ? PlainSlot(domain, now).AsFlat() : PlainSlot(domain, now);
+        return Amend?.Invoke(slot) ?? slot;
+    }
 
     VolumeSlot PlainSlot(Guid domain, DateTimeOffset now) => new()
     {

@@ -25,8 +25,10 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Timeout.InfiniteTimeSpan };
 
     /// <remarks>On one machine root may ask every node. Whoever is anybody here would be somebody there.</remarks>
-    public bool Takes(string url, Caller caller) => !caller.IsAnybody && Uri.TryCreate(url, UriKind.Absolute, out var there)
-        && (caller.HasToken || caller.Role < Role.Admin || !NodeAddress.IsForOwnHostOnly(url)) && members.SpeaksTls(there.IdnHost, there.Port);
+    public bool Takes(string url, Caller caller, bool followsRedirects = true) =>
+        !caller.IsAnybody && Uri.TryCreate(url, UriKind.Absolute, out var there)
+        && (!followsRedirects || caller.HasToken || caller.Role < Role.Admin || !NodeAddress.IsForOwnHostOnly(url))
+        && members.SpeaksTls(there.IdnHost, there.Port);
 
     public async Task LookForAsync(string url, Caller caller)
     {

@@ -222,7 +222,10 @@ static class ApiServer
     /// <summary>People are known on the host that they ask; hosts are known everywhere, and go there themselves.</summary>
     static Forwarded? ForwarderOf(string url, HttpRequest http) =>
         http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null
-        && Access.CallerOf(http.HttpContext) is { } caller && forwarder.Takes(url, caller) ? new Forwarded(forwarder, url, caller) : null;
+        && Access.CallerOf(http.HttpContext) is { } caller
+        // HTTP/1.0 has no status 307.
+        && forwarder.Takes(url, caller, followsRedirects: !HttpProtocol.IsHttp10(http.Protocol))
+            ? new Forwarded(forwarder, url, caller) : null;
 
     static bool IsUpload(HttpRequest request) => HttpMethods.IsPut(request.Method) && !request.Path.StartsWithSegments("/v1/attachments");
 

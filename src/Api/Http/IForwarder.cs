@@ -8,7 +8,7 @@ interface IForwarder
     /// <param name="url">The other host's API.</param>
     /// <param name="caller">Whoever asks here.</param>
     /// <returns>False where he can, or has to, ask that host himself.</returns>
-    bool Takes(string url, Caller caller);
+    bool Takes(string url, Caller caller, bool followsRedirects = true);
 
     /// <summary>Waits a moment for a host that has just joined: its key is on the LUN about a second after its address.</summary>
     Task LookForAsync(string url, Caller caller);

@@ -24,6 +24,8 @@ static class PoolRoutes
         new(Post, "/volumes", Role.Operator, (CreateVolumeRequest request) => request),
         new(Post, "/volumes/{volume}/extend", Role.Operator, (string volume, ExtendVolumeRequest request) =>
             request with { Volume = volume }),
+        new(Post, "/volumes/{volume}/refresh", Role.Operator, (string volume, RefreshVolumeRequest request) =>
+            request with { Volume = volume }),
         new(Post, "/volumes/{volume}/changes", Role.Operator, (string volume, VolumeChange change) => change with { Volume = volume }),
         new PoolRoute(Delete, "/volumes/{volume}", Role.Operator,
             (string volume, string? request, bool? wipe, bool? discard, bool? withSnapshots) =>

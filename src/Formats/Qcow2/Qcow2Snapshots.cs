@@ -7,11 +7,13 @@ namespace OvirtSpm.Formats.Qcow2;
 /// Big-endian, each padded to 8 bytes:
 /// <code>
 /// 0 u64 L1 offset   8 u32 L1 entries   12 u16 length of the id   14 u16 of the name   36 u32 of the extra data   40 extra data, id, name
+/// extra data: 0 u64 size of the saved memory   8 u64 virtual size
 /// </code>
 /// </remarks>
 internal static class Qcow2Snapshots
 {
     public const int EntryBytes = 40;
+    private const int SizesBytes = 16;
     private const int MostL1Entries = (32 << 20) / 8;
     private const long LargestTableBytes = 64 << 20;
 
@@ -27,10 +29,7 @@ internal static class Qcow2Snapshots
             }
             await image.Source.ReadAsync(at, entry);
             var (offset, entries) = (BinaryPrimitives.ReadUInt64BigEndian(entry), BinaryPrimitives.ReadUInt32BigEndian(entry.AsSpan(8)));
-            var more = (long)BinaryPrimitives.ReadUInt16BigEndian(entry.AsSpan(12)) + BinaryPrimitives.ReadUInt16BigEndian(entry.AsSpan(14))
-                + BinaryPrimitives.ReadUInt32BigEndian(entry.AsSpan(36));
-            at += EntryBytes + more;
-            at = (at + 7) & ~7L;
+            at += LengthOf(entry);
             if (entries > MostL1Entries || !image.MayHoldTable(offset, entries))
             {
                 sink.Wrong(Qcow2Fault.BadTable, $"the L1 table of snapshot {i} ({entries} entries at {offset}) is invalid");
@@ -43,4 +42,21 @@ internal static class Qcow2Snapshots
             sink.Uses(image.Header.SnapshotTableOffset, at - image.Header.SnapshotTableOffset);
         }
     }
+
+    /// <summary>Each snapshot counts with its own size: after a rollback it may be far larger than the disk.</summary>
+    public static async Task<long> ContentBytesAsync(Qcow2Image image)
+    {
+        var entry = new byte[EntryBytes + SizesBytes];
+        var (at, total) = (image.Header.SnapshotTableOffset, UInt128.Zero);
+        for (var i = 0; i < image.Header.Snapshots && at <= image.SizeBytes - entry.Length; i++, at += LengthOf(entry))
+        {
+            await image.Source.ReadAsync(at, entry);
+            total += BinaryPrimitives.ReadUInt32BigEndian(entry.AsSpan(36)) < SizesBytes ? (ulong)image.Header.VirtualSizeBytes
+                : (UInt128)BinaryPrimitives.ReadUInt64BigEndian(entry.AsSpan(40)) + BinaryPrimitives.ReadUInt64BigEndian(entry.AsSpan(48));
+        }
+        return long.CreateSaturating(total);
+    }
+
+    private static long LengthOf(ReadOnlySpan<byte> entry) => (EntryBytes + 7L + BinaryPrimitives.ReadUInt16BigEndian(entry[12..])
+        + BinaryPrimitives.ReadUInt16BigEndian(entry[14..]) + BinaryPrimitives.ReadUInt32BigEndian(entry[36..])) & ~7L;
 }

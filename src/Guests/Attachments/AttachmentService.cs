@@ -112,13 +112,16 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     /// <returns>Null when the guest cannot be asked now.</returns>
     public async Task<MigrationPhase?> PhaseAsync(Attachment attachment)
     {
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(host.Ending);
         try
         {
             return host.Guests.At(attachment.Guest).Watch?.Session is { } session
-                ? await session.MigrationAsync(host.Ending).WaitAsync(PhasePatience, host.Clock) : null;
+                ? await session.MigrationAsync(waiting.Token).WaitAsync(PhasePatience, host.Clock) : null;
         }
         catch (Exception silent) when (silent is QmpSessionException or QmpCommandException or TimeoutException)
         {
+            // Requests must not pile up behind a busy socket.
+            await waiting.CancelAsync();
             return null;
         }
     }

@@ -13,6 +13,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     readonly LiveHost host = disks.Host;
     readonly OutgoingDisks outgoing = new(disks);
     readonly IncomingDisks incoming = new(disks);
+    readonly AttachedSizes sizes = new(disks);
     readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
 
     public IEnumerable<WarningReply> Warnings =>
@@ -33,7 +34,8 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             throw Refusal.Invalid(objection);
         }
         disks.RefuseUnready(needsHostId: true);
-        var (id, _) = await FindAsync(disk);
+        var (id, found) = await FindAsync(disk);
+        await sizes.TryRecordAsync(found);
         var all = await disks.SettledAsync([id]);
         var top = DiskLookup.Find($"{id}", all);
         var name = request.Qmp is { } qmp ? host.Guests.At(qmp).Name ?? Path.GetFileNameWithoutExtension(qmp) : null;
@@ -45,7 +47,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             GuestDisk.Chain(top, all));
         if (request.Qmp is not null)
         {
-            host.Guests.Watch(new WatchGuestRequest(request.Qmp, name));
+            host.Guests.Watch(new WatchGuestRequest(request.Qmp, name, Borrowed: true));
         }
         return Describe(id, top);
     }
@@ -78,6 +80,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 await outgoing.ReleaseAsync([one]);
             }
+            await sizes.TryRecordAsync(top);
         }
         return Describe(id, top);
     }
@@ -126,6 +129,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 {
                     Start($"in {one.Guest}", $"{one.User} is waiting for its disks", () => incoming.FollowAsync(one.Guest));
                 }
+            }
+            foreach (var (volume, follow) in sizes.Changed())
+            {
+                Start($"size {volume}", $"the size of volume {volume} cannot be checked", follow);
             }
             ForgetFinished();
         }

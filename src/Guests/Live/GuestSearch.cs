@@ -19,7 +19,7 @@ sealed class GuestSearch(LiveHost host)
     public async Task<LiveGuest?> WithAsync(IReadOnlyList<Guid> volumes)
     {
         bool Had(GuestWatch watch) => watch.State.Disks.Any(disk => volumes.Contains(disk.Volume.Volume));
-        foreach (var (asked, watch) in host.Guests.Watches().OrderBy(one => !Had(one.Watch)))
+        foreach (var (asked, watch) in host.Guests.Watches().OrderBy(one => (one.Asked.Borrowed, !Had(one.Watch))))
         {
             try
             {
@@ -74,6 +74,12 @@ sealed class GuestSearch(LiveHost host)
     /// <exception cref="Refusal">One is there and does not answer.</exception>
     async Task<LiveGuest?> ReachAsync(WatchGuestRequest asked, GuestWatch watch)
     {
+        if (asked.Borrowed)
+        {
+            return !watch.State.Connected ? null : throw Refusal.Conflict(
+                $"the QMP socket of guest '{asked.Name}' belongs to its manager, so the node cannot change its disks. "
+                + "Use that manager, or give the node a second socket with 'spm guest watch'.");
+        }
         var listens = false;
         for (var began = host.Clock.GetTimestamp(); host.Clock.GetElapsedTime(began) < Patience; await host.PauseAsync(LookAgain))
         {

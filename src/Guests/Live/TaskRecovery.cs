@@ -102,7 +102,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     /// <summary>Records the size of disks that another program has grown in QEMU, so that their volumes can grow, too.</summary>
     async Task FollowSizesAsync()
     {
-        var sizes = host.Guests.Watches().Select(one => one.Watch.State).Where(state => state.Connected)
+        var sizes = host.Guests.Watches().Where(one => !one.Asked.Borrowed).Select(one => one.Watch.State).Where(state => state.Connected)
             .SelectMany(state => state.VirtualBytes).Select(disk => (disk.Key.Volume, Bytes: disk.Value)).ToList();
         checkedSizes.Keys.Except(sizes.Select(disk => disk.Volume)).ToList().ForEach(gone => checkedSizes.Remove(gone));
         var changed = sizes.FindAll(disk => checkedSizes.GetValueOrDefault(disk.Volume) != disk.Bytes);

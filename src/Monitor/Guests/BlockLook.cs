@@ -25,6 +25,9 @@ public sealed record BlockLook(
     /// <summary>Node of a device → the file names of the images below its top image.</summary>
     public ILookup<string, string> Backing { get; init; } = BackingOf(default);
 
+    /// <summary>Summed over all nodes; it only serves to detect a change.</summary>
+    public int InternalSnapshots { get; init; }
+
     /// <summary>The sockets, devices and files that the guest has open.</summary>
     public IReadOnlyList<string> Files { get; } = [.. Nodes.Values.Select(node => node.OpenPath).OfType<string>()];
 
@@ -69,7 +72,11 @@ public sealed record BlockLook(
             if (node.Member("parent")?.Text("node-name") is { Length: > 0 } under)
                 below[name] = under;
         }
-        return new(status.Text("status") ?? "unknown", byName, highest, below, ReadDevices(devices)) { Backing = BackingOf(devices) };
+        return new(status.Text("status") ?? "unknown", byName, highest, below, ReadDevices(devices))
+        {
+            Backing = BackingOf(devices),
+            InternalSnapshots = nodes.Items().Sum(node => node.Member("image")?.Member("snapshots")?.Items().Count() ?? 0),
+        };
     }
 
     /// <summary>Follows the links down to the node whose offsets are offsets in the volume.</summary>

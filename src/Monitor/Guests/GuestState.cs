@@ -15,6 +15,9 @@ public sealed record GuestState(
     /// <inheritdoc cref="GuestDisks.VirtualBytes"/>
     public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; init; } = new Dictionary<VolumeKey, long>();
 
+    /// <inheritdoc cref="BlockLook.InternalSnapshots"/>
+    public int InternalSnapshots { get; init; }
+
     /// <summary>QEMU is connected, and has so far refused every query for its disks.</summary>
     public bool IsUnreadable { get; init; }
 

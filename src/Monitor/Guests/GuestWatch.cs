@@ -89,7 +89,13 @@ public sealed partial class GuestWatch
 
     /// <summary>Tells the watch that somebody else made a volume larger (absolute bytes, usable on this host). Call it without
     /// holding a lock.</summary>
-    public void VolumeGrew(VolumeKey volume, long allocatedBytes) => Post(() => disks.Grew(volume, allocatedBytes));
+    public void VolumeGrew(VolumeKey volume, long allocatedBytes) => Post(() =>
+    {
+        disks.Grew(volume, allocatedBytes);
+        // A write was held, so the guest is faster than the last poll showed.
+        if (connection is BorrowedMonitor && disks.VirtualBytes.ContainsKey(volume))
+            Look();
+    });
 
     /// <summary>Looks at the guest's disks now, for example after one was plugged in: QEMU sends no event for that.</summary>
     public void LookNow() => Post(Look);
@@ -104,8 +110,8 @@ public sealed partial class GuestWatch
     /// <summary>For the session of this moment; null while there is none.</summary>
     public GuestOrders? Orders => session?.Orders;
 
-    /// <inheritdoc cref="Orders"/>
-    public IGuestSession? Session => session;
+    /// <summary>Null while there is none. A borrowed socket can be tried at any time.</summary>
+    public IGuestSession? Session => session ?? connection as BorrowedMonitor;
 
     private static QmpMonitor Monitor(IQmpTransport transport, GuestWatchOptions options, TimeProvider clock) =>
         new(transport.Name, new(transport, options.Limits, options.Reconnect, clock));
@@ -119,6 +125,7 @@ public sealed partial class GuestWatch
         state = new(name, connected, session is null ? "unknown" : runStatus, words, sessions, disks.Snapshot(), pause.Policy, pause.Stands)
         {
             VirtualBytes = disks.VirtualBytes,
+            InternalSnapshots = lastLook?.InternalSnapshots ?? 0,
             Covered = disks.Covered,
             Files = lastLook?.Files ?? [],
             IsUnreadable = session is not null && !looked && lookTrouble.Length > 0,

@@ -9,7 +9,7 @@ namespace OvirtSpm.Monitor.Guests;
 public interface IGuestSession
 {
     /// <summary>Raw QMP, for live tasks. The first use taints a libvirt domain; no other member does.</summary>
-    GuestOrders Orders { get; }
+    GuestOrders? Orders { get; }
 
     /// <summary>Ends with a <see cref="QmpSessionException"/> that says why the session is over.</summary>
     IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop);

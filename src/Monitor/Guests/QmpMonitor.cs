@@ -40,7 +40,7 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
         _ => null,
     };
 
-    private sealed class Session(QmpSession qmp) : IGuestSession
+    internal sealed class Session(QmpSession qmp) : IGuestSession
     {
         public GuestOrders Orders => new(qmp);
 

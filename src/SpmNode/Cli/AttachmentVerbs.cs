@@ -18,7 +18,7 @@ static class AttachmentVerbs
         {
             Description = "the disk's guest is about to migrate here; the disk follows it without another command",
         };
-        var qmp = new Option<string>("--qmp") { Description = "full path of a QMP socket at which the node watches the guest" };
+        var qmp = new Option<string>("--qmp") { Description = "full path of the guest's QMP socket, which the node polls" };
         var command = new Command("attach", "Make a disk usable on the node's host for a VM manager, and print its URI. "
             + "An idle attachment on another host gives way.") { disk, readOnly, incoming, qmp, on, url, json };
         command.SetAction(async parsed =>

@@ -69,7 +69,7 @@ static class VolumeOutput
             ["image", volume.Image],
             ["role", volume.Parent is null ? volume.Role : $"{volume.Role}, on {volume.Parent}"],
             ["alias", volume.Alias ?? "–"],
-            ["format", $"{volume.Format}, {volume.Allocation}"],
+            ["format", $"{volume.Format}, {volume.Allocation}{(volume.Flat == true ? ", flat" : "")}"],
             ["virtual size", SizeText.Format(volume.VirtualSizeBytes)],
             ["allocated", $"{SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"
                 + (volume.OwnBytes is { } own ? $", {SizeText.Format(own)} of it exclusive" : "")],

@@ -209,6 +209,7 @@ static class VolumeVerbs
             Description = "with a template as --parent: do not wait for the fetch; the volume reads missing data from the template's "
                 + "source (domains of thin volumes)",
         };
+        var flat = new Option<bool>("--flat") { Description = "never part of a chain; for managers that use internal qcow2 snapshots" };
         var unique = new Option<bool>("--unique") { Description = "refuse to create the volume if another volume has its alias" };
         var from = new Option<string>("--from") { Description = "start with a full copy of this volume" };
         return Verb("create", "Create an empty volume, a snapshot, a disk from a template, or a copy.", [name], writes: true, parsed =>
@@ -235,7 +236,8 @@ static class VolumeVerbs
             return Numbered(new CreateVolumeRequest(
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } bytes ? Sizes.Parse(bytes) : 0, shape,
                 parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(noZero), Request(parsed), Parent: below, Source: source,
-                Preallocate: parsed.GetValue(whole), Adopt: file, Now: parsed.GetValue(now), Unique: parsed.GetValue(unique)),
+                Preallocate: parsed.GetValue(whole), Adopt: file, Now: parsed.GetValue(now), Unique: parsed.GetValue(unique),
+                Flat: parsed.GetValue(flat)),
                 parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(count) is null ? null : 1);
         }, async (pool, parsed, asked, stop) =>
         {
@@ -253,6 +255,10 @@ static class VolumeVerbs
             var made = await Named(asked.Request!, () => across is not null && asked.Source is not null ? across.CopyAsync(asked)
                 : TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
                     asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
+            if (asked.Flat && made.Flat != true)
+            {
+                throw await EarlierSpm.RefusalAsync(pool, $"has no flat volumes and created {made.Volume} as an ordinary one");
+            }
             if (parsed.GetValue(count) is { } all)
             {
                 // One is there: it says that the others will be possible, too.
@@ -263,7 +269,7 @@ static class VolumeVerbs
             Output.Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{made.Format}, {SizeText.Format(made.VirtualSizeBytes)}, {SizeText.Format(made.AllocatedBytes)} allocated"));
             VolumeOutput.WarnOfNamesakes(made);
-        }, count, size, format, alias, unique, uuid, noZero, whole, parent, now, from, adopt, request);
+        }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request);
     }
 
     static CreateVolumeRequest Numbered(CreateVolumeRequest request, string? name, int? number) => name is null || number is null ? request : request with { Alias = $"{name}{number}" };

@@ -20,7 +20,8 @@ sealed class FileSpaceRules(FileTerm term)
         return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MostBytes(slot)));
     }
 
-    public static long MostBytes(VolumeSlot slot) => slot.Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(slot.CapacityBytes, UnitBytes) : slot.CapacityBytes;
+    public static long MostBytes(VolumeSlot slot) =>
+        slot.Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(slot.ContentBytes(), UnitBytes) : slot.CapacityBytes;
 
     /// <summary>What can surely not be had is refused before an hour of copying.</summary>
     /// <param name="bytes">What will be written.</param>

@@ -67,7 +67,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         var holds = new Holds(this);
         try
         {
-            var most = FileSpace.MostBytes(volumes.Max(volume => volume.Slot?.CapacityBytes ?? 0));
+            var most = FileSpace.MostBytes(
+                volumes.Max(volume => volume.Slot.IsFlatCow() ? DomainLimits.LargestDiskBytes : volume.Slot?.CapacityBytes ?? 0));
             foreach (var volume in volumes)
             {
                 if (!uses.TryHold(volume.Uuid))
@@ -116,6 +117,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.
         var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes
+            : slot.IsFlat() ? FileSpace.MostBytes(DomainLimits.LargestDiskBytes)
             : FileSpace.MostBytes(Math.Max(slot.CapacityBytes, term.Settings.Space.MaxDiskBytes));
         return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
     }

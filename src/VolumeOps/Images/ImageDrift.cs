@@ -1,14 +1,18 @@
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Compares a volume's record with its image, which QEMU can change without the pool's knowledge.</summary>
 sealed class ImageDrift(ImageWork work, IVolumeImager imager)
 {
+    readonly SemaphoreSlim recording = new(1);
+
     /// <summary>Checks the volume whose content a request reads or changes.</summary>
     public Task BeforeAsync(IPoolRequest request) => request switch
     {
         CreateVolumeRequest create => BeforeAsync(create.Parent ?? create.Source),
+        RefreshVolumeRequest refresh => BeforeAsync(refresh.Volume),
         // A snapshot checks its disks itself, once no QEMU can change them.
         VolumeChange change and not (VolumeChange.Describe or VolumeChange.Set or VolumeChange.Freeze) => BeforeAsync(change.Volume),
         _ => Task.CompletedTask,
@@ -22,10 +26,23 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
             return;
         }
         await work.RefuseCoveredAsync(volume);
-        if (await GrownToAsync(volume) is not null)
+        if (await GrownToAsync(volume) is null && await FlatSizesAsync(volume) is null)
+        {
+            return;
+        }
+        // A guest's host and its manager often report the same change at once.
+        await recording.WaitAsync();
+        try
         {
             using var locked = work.Locks.Take([volume.Uuid]);
-            await FollowAsync(work.Find(volume.Name));
+            if (await FlatSizesAsync(await FollowAsync(work.Find(volume.Name))) is { } sizes)
+            {
+                await work.WriteSlotAsync(volume, slot => slot.Following(sizes));
+            }
+        }
+        finally
+        {
+            recording.Release();
         }
     }
 
@@ -44,11 +61,16 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         }),
     };
 
+    async Task<long?> GrownToAsync(VolumeInfo volume) => Settled(volume) is { } slot
+        && (slot.Format == VolumeFormat.Raw ? await work.RawCapacityAsync(volume)
+            : (await imager.SizesAsync(work.Layer(volume)))?.VirtualBytes) is { } bytes && bytes > slot.CapacityBytes ? bytes : null;
+
+    /// <returns>Null unless the volume is flat and its record is outdated.</returns>
+    async Task<Qcow2Sizes?> FlatSizesAsync(VolumeInfo volume) => Settled(volume) is { } slot && slot.IsFlatCow()
+        && await imager.SizesAsync(work.Layer(volume)) is var sizes && slot.Following(sizes) != slot ? sizes : null;
+
     /// <remarks>A marked volume or an open operation has its own order of header and record.</remarks>
-    async Task<long?> GrownToAsync(VolumeInfo volume) =>
-        volume is { IsUsable: true, Mark: null, Slot: { } slot } && !work.IsInUse(volume)
-        && await (slot.Format == VolumeFormat.Cow ? imager.CapacityAsync(work.Layer(volume)) : work.RawCapacityAsync(volume)) is { } bytes
-        && bytes > slot.CapacityBytes ? bytes : null;
+    VolumeSlot? Settled(VolumeInfo volume) => volume is { IsUsable: true, Mark: null } && !work.IsInUse(volume) ? volume.Slot : null;
 
     VolumeInfo? Find(string reference)
     {

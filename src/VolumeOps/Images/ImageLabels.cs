@@ -11,6 +11,7 @@ sealed class ImageLabels(ImageWork work)
         {
             return volume;
         }
+        ImageWork.NotFlat(volume, "cannot become a template");
         if (volume.Parent != Guid.Empty)
         {
             throw Refusal.Conflict(

@@ -28,7 +28,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
                 $"volume {volume.Name} is being merged into its parent. 'spm journal show' shows what the merge is waiting for.");
         }
         ImageWork.RefuseOverfull(volume, "cannot be resized", slot => Resized(slot, capacity));
-        using var promised = work.Promise(volume.Uuid, CowSizes.MaximumBytes(capacity, work.ExtentBytes), $"volume {volume.Name} was not resized");
+        using var promised = Promise(work, volume, capacity);
         var operation = await work.BeginAsync(OperationKind.Resize, id, volume, capacity);
         try
         {
@@ -73,6 +73,22 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         work.End(operation, OperationOutcome.Done);
         return volume;
     }
+
+    /// <summary>For a resize that a manager's QEMU carries out.</summary>
+    public static VolumeInfo CheckPlanned(ImageWork work, RefreshVolumeRequest request)
+    {
+        var volume = work.Find(request.Volume);
+        if (request.PlannedBytes is { } bytes)
+        {
+            Check(volume, bytes);
+            Promise(work, volume, CowSizes.RoundCapacity(bytes)).Dispose();
+        }
+        return volume;
+    }
+
+    public static IDisposable Promise(ImageWork work, VolumeInfo volume, long capacityBytes) => work.Promise(
+        volume.Uuid, CowSizes.MaximumBytes(Resized(volume.Slot!, capacityBytes).ContentBytes(), work.ExtentBytes),
+        $"volume {volume.Name} was not resized");
 
     static VolumeSlot Resized(VolumeSlot slot, long capacityBytes) => (slot with { CapacityBytes = capacityBytes }).WithNextGeneration();
 

@@ -147,12 +147,17 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <exception cref="Refusal">No further layer fits on it.</exception>
     public static void RefuseLongest(IReadOnlyList<VolumeInfo> chain, string what)
     {
+        NotFlat(chain[0], what);
         if (chain.Count >= ImageChain.LongestChain)
         {
             throw Refusal.Conflict(
                 $"volume {chain[0].Name} {what}: its chain has {chain.Count} volumes, which is the maximum. Delete some snapshots.");
         }
     }
+
+    public static VolumeInfo NotFlat(VolumeInfo volume, string what) => volume.Slot?.IsFlat() != true ? volume : throw Refusal.Conflict(
+        $"volume {volume.Name} {what}: it is flat, and belongs to a manager such as Proxmox VE. "
+        + "Use that manager, or make an ordinary copy with 'spm volume create --from'.");
 
     public static VolumeInfo Cow(VolumeInfo volume, string what) => volume.Slot is { Format: VolumeFormat.Cow }
         ? volume

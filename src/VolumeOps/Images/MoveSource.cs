@@ -111,6 +111,7 @@ abstract class MoveSource(ImageWork work) : IMoveSource
     /// <summary>The volume and its snapshots, if nobody else is read through any of them.</summary>
     IReadOnlyList<VolumeInfo> Movable(VolumeInfo leaf)
     {
+        ImageWork.NotFlat(leaf, "cannot be moved");
         var chain = SnapshotList.WithoutTemplate(work.Chain(ImageWork.Usable(leaf, "cannot be moved")));
         foreach (var (layer, above) in chain.Zip(chain.Prepend(null)))
         {

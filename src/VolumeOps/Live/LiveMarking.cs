@@ -88,6 +88,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         var disk = await UsedAsync(uuid, mark);
         if (disk.Mark?.Operation != mark.Operation)
         {
+            ImageWork.NotFlat(disk, "cannot be moved");
             RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "cannot be moved"));
         }
         if (disk.Mark != mark && disk.Mark?.Text != LiveMark.WithSnapshots)
@@ -103,7 +104,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             ImageResize.Check(SnapshotList.Top(disk, work.Volumes, "cannot be resized"), asked.SizeBytes);
             var capacity = CowSizes.RoundCapacity(asked.SizeBytes);
-            using var promised = work.Promise(disk.Uuid, CowSizes.MaximumBytes(capacity, work.ExtentBytes), $"volume {disk.Name} was not resized");
+            using var promised = ImageResize.Promise(work, disk, capacity);
             await MarkAsync(disk, slot => (mark with { Text = $"{slot.CapacityBytes}" }).On(slot with { CapacityBytes = capacity }).WithNextGeneration());
         }
     }

@@ -104,6 +104,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On(async (VolumeChange.Freeze asked) => Describe(await live.TakeSnapshotAsync(asked)))
             .On(async (VolumeChange.Revert asked) => Describe(await live.RevertAsync(asked)))
             .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) => Describe(await live.PullAsync(asked, progress)))
+            .On((RefreshVolumeRequest asked) => Task.FromResult(Describe(ImageResize.CheckPlanned(work, asked))))
             .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
             .On((CreateLeaseRequest asked) => Leases.CreateAsync(asked.Name, asked.Request))
@@ -141,7 +142,12 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             async id => Introduce(await aliases.CreateAsync(
                 request, uuid => Task.FromResult(Find(uuid) is { Tags.Initializing: false }),
                 alias => Task.FromResult(Called(alias).Select(volume => volume.Uuid)),
-                () => CreateAsync(request, id, origin, progress, stop))),
+                async () =>
+                {
+                    // R41: an earlier release would stop its guest, or cut off its snapshots with 'volume reduce'.
+                    await (request.Flat ? ReleaseGate.RequireAsync(area, "the flat volume was not created") : Task.CompletedTask);
+                    return await CreateAsync(request, id, origin, progress, stop);
+                })),
             CreatedBefore);
 
     Task<VolumeReply> CreatedBefore(Guid volume) =>

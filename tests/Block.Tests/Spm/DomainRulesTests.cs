@@ -82,7 +82,9 @@ public sealed class DomainRulesTests
         await RefusedAsync("'rack7' (host id 7)", pool.AskAsync(new SpaceRequest(State: "closed")));
         await AnnounceAsync(2, knows: false);
         await RefusedAsync("earlier release", pool.AskAsync(new SpaceRequest(Discard: true)));
+        await RefusedAsync("'rack7' (host id 7)", pool.AskAsync(New("flat") with { Flat = true }));
         await AnnounceAsync(2, knows: true);
+        Assert.True((await pool.AskAsync(New("flat") with { Flat = true })).Flat);
         Assert.True((await pool.AskAsync(new SpaceRequest(Discard: true))).Discard);
     }
 

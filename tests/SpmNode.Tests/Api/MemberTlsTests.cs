@@ -252,7 +252,7 @@ public sealed class MemberTlsTests : IAsyncDisposable
     /// <summary>Between hosts of one machine nothing is passed on.</summary>
     sealed class Always(IForwarder forwarder) : IForwarder
     {
-        public bool Takes(string url, Caller caller) => true;
+        public bool Takes(string url, Caller caller, bool followsRedirects) => true;
 
         public Task LookForAsync(string url, Caller caller) => Task.CompletedTask;
 

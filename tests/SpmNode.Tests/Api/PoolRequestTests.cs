@@ -19,6 +19,7 @@ public sealed class PoolRequestTests
         new CreateVolumeRequest("11111111-0000-0000-0000-000000000001", "i", 4096, "raw", Odd, true, Id, "p", null),
         new ExtendVolumeRequest(1L << 40, 3, 4, 5, Id, ["a", "b"], true) { Volume = Odd },
         new DeleteVolumeRequest(Odd, Id, Wipe: true, Discard: true, WithSnapshots: true), new DeleteVolumeRequest(Odd),
+        new RefreshVolumeRequest(1L << 41) { Volume = Odd },
         new VolumeChange.Reduce { Volume = Odd }, new VolumeChange.Resize(1L << 41) { Volume = Odd, ExpectedGeneration = 7 }, new VolumeChange.Share { Volume = Odd },
         new VolumeChange.Describe("x") { Volume = Odd }, new VolumeChange.Merge { Volume = Odd, Request = Id }, new VolumeChange.Collapse { Volume = Odd, Request = Id },
         new ReplicaRequest("http://there", Odd, Id),

@@ -43,6 +43,7 @@ public sealed class RouteRoleTests
         Mover DELETE /v1/tasks/{task}
         Operator POST /v1/volumes
         Operator POST /v1/volumes/{volume}/extend
+        Operator POST /v1/volumes/{volume}/refresh
         Operator POST /v1/volumes/{volume}/changes
         Operator DELETE /v1/volumes/{volume}
         Operator POST /v1/volumes/{volume}/activate

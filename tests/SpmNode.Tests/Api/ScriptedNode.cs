@@ -99,6 +99,7 @@ sealed class ScriptedNode : INodeService
         ListVolumesRequest => Volumes(),
         GetVolumeRequest asked => Found ?? throw Refusal.NotFound($"no volume '{asked.Volume}'."),
         CreateVolumeRequest asked => Volume with { Volume = asked.Volume },
+        RefreshVolumeRequest => Volume,
         ExtendVolumeRequest asked => Extend(asked),
         VolumeChange asked => Volume with { Volume = asked.Volume, State = asked.ToString() },
         DeleteVolumeRequest asked => new DeleteVolumeReply(asked.Volume, 1, 2),

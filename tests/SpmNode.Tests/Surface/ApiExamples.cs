@@ -19,6 +19,7 @@ static class ApiExamples
     public static readonly IReadOnlyList<object> All =
     [
         creation,
+        new RefreshVolumeRequest(20L << 30),
         new ExtendVolumeRequest(8L << 30, null, null, null),
         new VolumeChange.Resize(40L << 30),
         new UploadRequest(20L << 30, creation),

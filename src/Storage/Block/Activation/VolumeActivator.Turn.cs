@@ -1,3 +1,5 @@
+using OvirtSpm.Formats.Qcow2;
+
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>Changes what this host may do with a volume that a guest has open.</summary>
@@ -91,6 +93,9 @@ sealed partial class VolumeActivator
             throw Refusal.Conflict($"volume {there.Volume} is active on {KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name)}; deactivate it there first.");
         }
     }
+
+    static Func<SegmentTable, Task<long>> MaximumOfFlat(VolumeSlot slot, long extentBytes) => async table =>
+        CowSizes.MaximumBytes(slot.Following(await Qcow2Sizes.ReadAsync(new VolumeImage(table))).ContentBytes(), extentBytes);
 
     SegmentTable TableOf(DomainView view, Guid volume) => domain.Devices.Table(view.Group, view.Group.Find(view.Find($"{volume}").Name)!);
 }

@@ -320,6 +320,8 @@ sealed partial class VolumeActivator(
         var isCutShort = table.AllocatedBytes > size;
         var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
         var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
+        // A device has a fixed size, and a flat volume's maximum rises with each internal snapshot.
+        onSocket |= volume.Slot?.IsFlat() == true;
         onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && server.IsAwaited(socket);
         if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
         {
@@ -344,8 +346,9 @@ sealed partial class VolumeActivator(
         {
             ReadOnly = readOnly,
             MayTurn = mayTurn,
-            AnnouncedBytes = volume.Slot is { Format: VolumeFormat.Cow }
-                ? CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes) : 0,
+            AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0 : CowSizes.MaximumBytes(
+                volume.Slot.IsFlat() ? DomainLimits.LargestDiskBytes : SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes),
+            ReadMaximum = volume.Slot.IsFlatCow() ? MaximumOfFlat(volume.Slot!, group.ExtentSizeBytes) : null,
             HoldLimit = holdLimit,
             Issue = lease is null ? null : lease.Issue,
         };

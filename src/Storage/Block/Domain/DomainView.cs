@@ -83,6 +83,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     /// <summary>The most its LV may become; what it has when the slot cannot be believed.</summary>
     public static long MaximumBytes(VolumeInfo volume, long extentBytes) => volume.Slot switch
     {
+        { } flat when flat.IsFlatCow() => Math.Max(volume.AllocatedBytes, CowSizes.MaximumBytes(flat.ContentBytes(), extentBytes)),
         { Format: VolumeFormat.Cow } cow => CowSizes.MaximumBytes(cow.CapacityBytes, extentBytes),
         { } raw => CowSizes.RawBytes(raw.CapacityBytes, extentBytes),
         null => volume.AllocatedBytes,

@@ -34,7 +34,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public DiskLayer Present(VolumeInfo volume)
     {
-        var isMapped = activator.Find(volume.Uuid)?.Export.OutlivesNode ?? activator.Mapped is { MapsNew: true };
+        var isMapped = activator.Find(volume.Uuid)?.Export.OutlivesNode
+            ?? activator.Mapped is { MapsNew: true } && volume.Slot?.IsFlat() != true;
         var path = activator.Find(volume.Uuid)?.Served.SocketPath ?? (isMapped ? "" : activator.SocketOf(volume.Uuid));
         return new(volume.Uuid, path, isMapped, volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false);
     }

@@ -148,17 +148,18 @@ sealed class VolumeGrowth(
         return reply is not null ? new ExtendAnswer.Extended(Writable(volume.Volume, reply)) : new ExtendAnswer.Refused(refusal!.Message);
     }
 
-    public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) => ValueTask.FromResult<VolumeSizes?>(
+    public async ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
         volume.Domain == domain && activator().Find(volume.Volume) is { } there
-            ? new VolumeSizes(there.Export.AllocatedBytes, there.Export.SizeBytes)
-            : null);
+            ? new VolumeSizes(there.Export.AllocatedBytes, await there.Export.ReadMaximumAsync())
+            : null;
 
     /// <summary>For writes that wait behind the end of one volume.</summary>
     /// <param name="grew">Told the new size, so that the guest's threshold follows.</param>
     public IGrowthRequests ForHeldWrites(Guid volume, Action<long> grew) => new GrowthCallback(async (wanted, stop) =>
     {
         var there = activator().Find(volume);
-        var target = there is null ? wanted : policy.Next(there.Export.AllocatedBytes, there.Export.SizeBytes, 0, TimeSpan.Zero, wanted).TargetBytes;
+        var target = there is null ? wanted
+            : policy.Next(there.Export.AllocatedBytes, await there.Export.ReadMaximumAsync(), 0, TimeSpan.Zero, wanted).TargetBytes;
         var (reply, refusal) = await GrowToFitAsync(volume, wanted, Math.Max(target, wanted), stop);
         if (reply is null)
         {

@@ -25,6 +25,13 @@ sealed class VolumeExtension(
         }
         var volume = term.Volumes.Find(request.Volume);
         var extent = term.Volumes.Group.ExtentSizeBytes;
+        if (volume.Slot.IsFlatCow() && request.SizeBytes > DomainView.MaximumBytes(volume, extent)
+            && term.Volumes.Group is var group && group.Find(volume.Name) is { } lv)
+        {
+            // The record lags behind a new internal snapshot, and an interim SPM may not correct it (R37).
+            var sizes = await imager.SizesAsync(new ImageLayer(volume.Name, VolumeFormat.Cow, lv.SizeBytes, Segments(group, lv), false));
+            volume = volume with { Slot = volume.Slot!.Following(sizes) };
+        }
         var slot = Check(volume, request.SizeBytes, extent);
         if (slot.Format == VolumeFormat.Raw)
         {

@@ -1,0 +1,54 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <summary>Has the SPM record the resizes and internal snapshots that a manager's QEMU makes in attached images.</summary>
+sealed class AttachedSizes(AttachmentService disks)
+{
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    readonly LiveHost host = disks.Host;
+    readonly ConcurrentDictionary<Guid, (long VirtualBytes, int Snapshots)> recorded = [];
+
+    /// <summary>Attaching and detaching need no SPM. It checks the image again before any operation that depends on the record.</summary>
+    public async Task TryRecordAsync(VolumeInfo top)
+    {
+        if (top.Slot.IsFlatCow())
+        {
+            await RecordAsync(top.Uuid).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>The disks of polled guests whose images have changed, each with the job that follows the change.</summary>
+    public IEnumerable<(Guid Volume, Func<Task> Follow)> Changed()
+    {
+        var written = disks.List.All.Where(one => one.State == AttachmentState.Writer).ToLookup(one => one.Volume);
+        recorded.Keys.Where(volume => !written.Contains(volume)).ToList().ForEach(gone => recorded.TryRemove(gone, out _));
+        return
+            from guest in host.Guests.Watches()
+            let state = guest.Watch.State
+            where guest.Asked.Borrowed && state.Connected
+            from disk in state.VirtualBytes
+            let sizes = (disk.Value, state.InternalSnapshots)
+            where recorded.GetValueOrDefault(disk.Key.Volume) != sizes && host.WhyNoSwitch([]) is null
+            from one in written[disk.Key.Volume]
+            select (one.Volume, (Func<Task>)(() => FollowAsync(one, guest.Watch, sizes)));
+    }
+
+    async Task FollowAsync(Attachment attachment, GuestWatch watch, (long VirtualBytes, int Snapshots) sizes)
+    {
+        await RecordAsync(attachment.Volume);
+        using var held = await disks.List.LockAsync(attachment.Disk);
+        if (disks.List.Current(attachment)?.State == AttachmentState.Writer && host.Find(attachment.Volume) is { ReadOnly: false })
+        {
+            // Loads the new maximum.
+            await host.Volumes.TurnAsync(attachment.Volume, LayerUse.Top);
+            watch.LookAnew();
+            recorded[attachment.Volume] = sizes;
+        }
+    }
+
+    async Task RecordAsync(Guid volume) =>
+        await host.Spm().AskAsync(new RefreshVolumeRequest { Volume = $"{volume}" }).WaitAsync(Patience, host.Clock);
+}

@@ -1,0 +1,108 @@
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using OvirtSpm.Monitor.Orders;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Monitor.Guests;
+
+/// <summary>A guest that is polled through its manager's QMP socket, with one short connection for each request.</summary>
+/// <remarks>
+/// QEMU sends a late reply to whichever client is connected by then, and that fails the manager's command. So a conversation is not
+/// cut short: a caller that gives up leaves it running. While the manager is connected, QEMU keeps the next client waiting.
+/// </remarks>
+public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock) : IGuestMonitor, IGuestSession
+{
+    public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+
+    private static readonly QmpLimits Patient =
+        QmpLimits.Default with { GreetingTimeout = Timeout.InfiniteTimeSpan, CommandTimeout = TimeSpan.FromMinutes(2) };
+
+    private readonly SemaphoreSlim talking = new(1);
+    private volatile Channel<GuestEvent> events = Channel.CreateUnbounded<GuestEvent>();
+
+    public string Name => transport.Name;
+
+    public string Trouble { get; private set; } = "not connected yet";
+
+    public event Action? Changed;
+
+    /// <summary>None: a live task depends on events, and would keep the manager out.</summary>
+    public GuestOrders? Orders => null;
+
+    /// <summary>A session lasts until a connection fails.</summary>
+    public async IAsyncEnumerable<IGuestSession> SessionsAsync([EnumeratorCancellation] CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            events = Channel.CreateUnbounded<GuestEvent>();
+            Task greeted = TalkAsync(_ => Task.FromResult(true), stop);
+            await greeted.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            Trouble = greeted.Exception?.InnerException?.Message ?? "";
+            Changed?.Invoke();
+            if (greeted.IsCompletedSuccessfully)
+                yield return this;
+            await Task.WhenAny(Task.Delay(PollInterval / 2, clock, stop));
+        }
+    }
+
+    public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => events.Reader.ReadAllAsync(stop);
+
+    public async ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop)
+    {
+        var look = await TalkAsync(qemu => qemu.LookAsync(last, default).AsTask(), stop);
+        return look with { Nodes = look.Nodes.ToDictionary(node => node.Key, node => node.Value with { WriteThresholdBytes = null }) };
+    }
+
+    public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) =>
+        TalkAsync(qemu => qemu.RunStateAsync(default), stop);
+
+    public Task<MigrationPhase> MigrationAsync(CancellationToken stop) => TalkAsync(qemu => qemu.MigrationAsync(default), stop);
+
+    /// <summary>Nobody would receive the event. The watch compares each polled offset with its own copy of the threshold.</summary>
+    public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => Task.CompletedTask;
+
+    public async Task ResumeAsync(CancellationToken stop)
+    {
+        if (await IfPausedByErrorAsync(qemu => qemu.ResumeAsync(default), stop))
+            events.Writer.TryWrite(new GuestEvent.Resumed());
+    }
+
+    public async Task KillAsync(CancellationToken stop)
+    {
+        if (!await IfPausedByErrorAsync(qemu => qemu.KillAsync(default), stop))
+            throw new QmpSessionException("its manager has changed its state");
+    }
+
+    /// <summary>The manager may have resumed, paused or migrated the guest since the last connection.</summary>
+    private Task<bool> IfPausedByErrorAsync(Func<IGuestSession, Task> act, CancellationToken stop) => TalkAsync(async qemu =>
+    {
+        var isPaused = (await qemu.RunStateAsync(default)).RunStatus == "io-error";
+        await (isPaused ? act(qemu) : Task.CompletedTask);
+        return isPaused;
+    }, stop);
+
+    private async Task<T> TalkAsync<T>(Func<IGuestSession, Task<T>> talk, CancellationToken stop)
+    {
+        await talking.WaitAsync(stop);
+        return await ToTheEndAsync().WaitAsync(stop);
+
+        async Task<T> ToTheEndAsync()
+        {
+            try
+            {
+                await using var qmp = await QmpSession.OpenAsync(await transport.ConnectAsync(default), Patient, clock, default);
+                return await talk(new QmpMonitor.Session(qmp));
+            }
+            catch (IOException failed)
+            {
+                var ended = new QmpSessionException(failed.Message, failed);
+                events.Writer.TryComplete(ended);
+                throw ended;
+            }
+            finally
+            {
+                talking.Release();
+            }
+        }
+    }
+}
