@@ -3,7 +3,7 @@
 #   root, state, program, dotnet    the clone, the folder for what ./spm keeps, the built program, the SDK's command
 #   say, die, compile               a message; a message and the end; the SDK's build
 # It gives:
-#   make_package ARGUMENT...        prints the path of the package
+#   make_package ARGUMENT...        prints the path of the package; that of the Proxmox VE plugin is made beside it
 : "${program:?is set by ./spm, which sources this file}" "${root:?}" "${state:?}" "${dotnet:?}"
 
 package_usage='./spm package [--arch amd64|arm64] [--output DIRECTORY] [--quick]'
@@ -15,7 +15,7 @@ package_version() {
     [[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || die "Directory.Build.props has no <Version> such as 1.2.3."
     tagged=$(git -C "$root" tag --points-at HEAD 2>/dev/null) || { echo "$version"; return; }
     # Changes that are in no commit yet.
-    if [[ -n $(git -C "$root" status --porcelain -- src packaging Directory.Build.props Directory.Packages.props) ]]; then
+    if [[ -n $(git -C "$root" status --porcelain -- src packaging integrations Directory.Build.props Directory.Packages.props) ]]; then
         echo "$version+git$(commit %cd).changed$(date -u +%Y%m%d%H%M%S)"
     elif [[ $'\n'$tagged$'\n' == *$'\n'v$version$'\n'* ]]; then
         echo "$version"
@@ -115,9 +115,23 @@ make_package() {
     chmod 644 "$stage"/DEBIAN/{conffiles,control,md5sums}
 
     dpkg-deb --root-owner-group ${quick:+-Zgzip -z1} --build "$stage" "$output/ovirt-spm_${version}_$arch.deb" >/dev/null || exit 1
+    plugin_package "$version" "$doc/changelog.gz" "$output/ovirt-spm-proxmox_${version}_all.deb" || exit 1
     rm -rf "$stage"
     exec 9>&-
     echo "$output/ovirt-spm_${version}_$arch.deb"
+}
+
+# plugin_package VERSION CHANGELOG FILE
+plugin_package() {
+    local source=$root/integrations/proxmox stage=$work/stage-proxmox
+    local doc=$stage/usr/share/doc/ovirt-spm-proxmox
+    rm -rf "$stage"
+    mkdir -p "$stage/DEBIAN" "$stage/usr/share/perl5" "$doc" &&
+        cp -r "$source/PVE" "$stage/usr/share/perl5/" && cp "$source/LICENSE" "$doc/copyright" && cp "$2" "$doc/" &&
+        cp "$source/debian/triggers" "$stage/DEBIAN/" && sed "s/@VERSION@/$1/" "$source/debian/control" >"$stage/DEBIAN/control" &&
+        chmod -R u=rwX,go=rX,g-s "$stage" && dpkg-deb --root-owner-group --build "$stage" "$3" >/dev/null || return 1
+    rm -rf "$stage"
+    say "the plugin for Proxmox VE is $3"
 }
 
 # The licences of what is in the package, from the packages themselves.

@@ -25,8 +25,15 @@ mount --bind "$system" "$system"
 mount -t proc proc "$system/proc"
 mount --rbind /dev "$system/dev"
 mount --rbind /sys "$system/sys"
-for folder in "$clone" "$sdk" "$packages"; do
+for folder in "$clone" "$sdk" "$packages" ${SPM_PVE_SOURCES:+"$SPM_PVE_SOURCES"}; do
     mkdir -p -- "$folder" "$system$folder"
     mount --bind "$folder" "$system$folder"
 done
+if [[ -n ${SPM_PVE_SOURCES:-} ]]; then
+    # What the modules of Proxmox VE load.
+    chroot "$system" apt-get install -y -qq --no-install-recommends \
+        lib{anyevent,clone,crypt-openssl-{rsa,random},timedate,devel-cycle,file-chdir,filesys-df,www,io-stringy,json,json-xs}-perl \
+        lib{linux-inotify2,mime-base32,net-dbus,net-ip,netaddr-ip,posix-strptime,string-shellquote,xml-libxml,yaml-libyaml}-perl \
+        lib{uuid,io-multiplex,digest-hmac,rrds,term-readline-gnu}-perl >&2
+fi
 exec chroot "$system" env --chdir="$clone" DOTNET_ROOT="$sdk" DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 ./spm test "$@"

@@ -22,6 +22,9 @@ public sealed partial class PackageTests
             var version = VersionElement().Match(File.ReadAllText(Clone.At("Directory.Build.props"))).Groups[1].Value;
             Assert.Equal(version, Tool.Run("dpkg-deb", "-f", package.Trim(), "Version").Trim().Split('+')[0]);
             Assert.Equal(version, Spm("--version").Split('+')[0].Trim());
+            var plugin = Assert.Single(folder.GetFiles("ovirt-spm-proxmox_*_all.deb")).FullName;
+            Assert.Contains($"ovirt-spm (>= {version}", Tool.Run("dpkg-deb", "-f", plugin, "Depends"));
+            Assert.Contains("./usr/share/perl5/PVE/Storage/Custom/SpmPlugin.pm", Tool.Run("dpkg-deb", "-c", plugin));
             using (var lun = File.Create($"{folder}/lun"))
             {
                 lun.SetLength(12L << 30);
