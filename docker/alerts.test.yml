@@ -242,3 +242,20 @@ tests:
       - expr: count by (domain) (ALERTS{alertstate="firing"})
         eval_time: 10m
         exp_samples: [{ labels: '{domain="san2"}', value: 2 }]
+
+  - name: SpmBackupOld fires only for a disk that no host has backed up
+    interval: 1m
+    input_series:
+      - { series: 'spm_backup_age_seconds{host="hosta",disk="db",image="1"}', values: 130000+60x30 }
+      - { series: 'spm_backup_age_seconds{host="hosta",disk="migrated",image="2"}', values: 900000+60x30 }
+      - { series: 'spm_backup_age_seconds{host="hostb",disk="migrated",image="2"}', values: 80000+60x30 }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: SpmBackupOld
+        exp_alerts:
+          - exp_labels: { severity: warning, disk: db, image: "1" }
+            exp_annotations:
+              summary: Disk db has had no successful backup for 36 hours
+              description: >-
+                'journalctl -u spm-backup' on its guest's host shows the reason.
+              runbook: docs/operating.md#a-backup-is-overdue

@@ -150,6 +150,16 @@ groups:
             previous SPM's host needs a watchdog; 'spm events' identifies that host.
           runbook: docs/operating.md#watchdog
 
+      - alert: SpmBackupOld
+        expr: min by (disk, image) (spm_backup_age_seconds) > 36 * 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Disk {{ $labels.disk }} has had no successful backup for 36 hours
+          description: >-
+            'journalctl -u spm-backup' on its guest's host shows the reason.
+          runbook: docs/operating.md#a-backup-is-overdue
+
       - alert: SpmEventsLost
         expr: increase(spm_events_dropped_total[1h]) > 0
         labels: { severity: info }

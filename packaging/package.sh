@@ -96,6 +96,7 @@ make_package() {
     sed -e 's|/etc/spm/node.json|/etc/spm/domains/%i.json|' -e '/^Description=/s|$| of the domain %i|' \
         -e '/^ExecStart=/s|$| --config /etc/spm/domains/%i.json|' \
         "$root/packaging/spm-node.service" >"$stage/usr/lib/systemd/system/spm-node@.service"
+    cp "$root"/packaging/spm-backup.{service,timer} "$stage/usr/lib/systemd/system/"
     install -D "$root/packaging/libvirt-hook" "$stage/etc/libvirt/hooks/qemu.d/spm"
     install -D "$root/packaging/apparmor-libvirt-qemu" "$stage/etc/apparmor.d/abstractions/libvirt-qemu.d/ovirt-spm"
     install -D "$root/packaging/tmpfiles.conf" "$stage/usr/lib/tmpfiles.d/ovirt-spm.conf"

@@ -40,7 +40,12 @@ public abstract record GuestWork
     /// <summary>Offers one moment of the disks over NBD until the task is finished or cancelled.</summary>
     /// <param name="IdleSeconds">It is given up when nobody has asked for the task for so long.</param>
     /// <param name="Socket">Of an NBD server that QEMU runs already.</param>
-    public sealed record Backup(string Checkpoint, string? Since = null, string Quiesce = "try", double IdleSeconds = 86_400, string? Socket = null) : GuestWork;
+    public sealed record Backup(
+        string Checkpoint, string? Since = null, string Quiesce = "try", double IdleSeconds = 86_400, string? Socket = null) : GuestWork
+    {
+        /// <summary>By volume UUID, the task of an earlier backup. A disk that has its checkpoint is exported as an increment.</summary>
+        public IReadOnlyDictionary<string, string>? Bases { get; init; }
+    }
 
     /// <param name="To">The other pool's node on the same host.</param>
     /// <param name="NeedsSnapshots">Refuse the move if the snapshots cannot move, too, instead of leaving them behind.</param>

@@ -192,6 +192,8 @@ sealed class NodeClient : IStoragePool
 
     public Task<TaskReply> FinishBackupAsync(string task) => SendAsync<TaskReply>(HttpMethod.Post, $"v1/guest-tasks/{Uri.EscapeDataString(task)}/finish");
 
+    public Task<BackupAgeReply[]> ReportAsync(BackupReport report) => SendAsync<BackupAgeReply[]>(HttpMethod.Post, "v1/backups", report);
+
     public Task<PeerReply> AskPeerAsync(PeerStep step) => SendAsync<PeerReply>(HttpMethod.Post, "v1/peer-steps", step);
 
     public Task<IReadOnlyList<GuestReply>> GuestsAsync() => SendAsync<IReadOnlyList<GuestReply>>(HttpMethod.Get, "v1/guests");

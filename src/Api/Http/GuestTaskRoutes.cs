@@ -21,6 +21,8 @@ static class GuestTaskRoutes
         app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, (string task) => Tasks().Cancel(task));
         app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, (string task) => Tasks().Finish(task));
         app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, (string volume) => Tasks().PrepareMigrationAsync(volume));
+        app.MapPost("/v1/backups", Role.Operator, async (BackupReport report) =>
+            node.Backups?.Record(report, await node.AskAsync(new ListVolumesRequest())) ?? []);
         app.MapPost("/v1/peer-steps", Role.Member, (PeerStep step) => step is PeerStep.Expect or PeerStep.Claim or PeerStep.GiveWay
             ? AttachmentRoutes.Of(node).AnswerAsync(step) : Tasks().AnswerAsync(step));
     }

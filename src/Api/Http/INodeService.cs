@@ -16,6 +16,8 @@ interface INodeService : IStoragePool
     /// <inheritdoc cref="Attachments"/>
     ILibvirtGuests? Libvirt => null;
 
+    IBackupAges? Backups => null;
+
     IDiskTransfers Transfers { get; }
 
     /// <summary>Told what people change.</summary>

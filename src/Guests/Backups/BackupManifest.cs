@@ -16,6 +16,15 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
 
     const int LongestBytes = 64 << 10;
 
+    /// <summary>Counts a disk's automatic backups in one directory; null for a manual backup.</summary>
+    public long? Number { get; init; }
+
+    /// <summary>The host that took an automatic backup.</summary>
+    public string? Host { get; init; }
+
+    /// <summary>The length of the qcow2 file; null from earlier releases.</summary>
+    public long? FileBytes { get; init; }
+
     public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
 
     public static async Task<string> HashAsync(string path, CancellationToken stop)
@@ -77,7 +86,8 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         try
         {
             return new FileInfo(path).Length <= LongestBytes
-                && JsonSerializer.Deserialize<BackupManifest>(File.ReadAllText(path), WireJson.Options) is { Version: Current, Id: not null, Image: not null, Sha256: not null } read
+                && JsonSerializer.Deserialize<BackupManifest>(File.ReadAllText(path), WireJson.Options)
+                    is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
                 ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
         }
         catch (JsonException damaged)

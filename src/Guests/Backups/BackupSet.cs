@@ -32,6 +32,33 @@ static class BackupSet
         return set;
     }
 
+    /// <summary>The files that make up one checkpoint in a backup directory, the full backup first.</summary>
+    /// <param name="checkpoint">Null for the newest.</param>
+    public static IEnumerable<string> ChainIn(string directory, string? disk, string? checkpoint, Func<string, IImageFile> open)
+    {
+        var catalog = new BackupCatalog(directory, open);
+        var advice = $"'spm backup list {directory}' shows the backups.";
+        var ofDisk = catalog.All.Where(one => disk is null || one.Disk.Alias == disk || one.Disk.Image == disk).ToList();
+        var isNumbered = ofDisk.TrueForAll(one => one.IsAutomatic);
+        ofDisk = [.. ofDisk.OrderBy(one => (isNumbered ? one.Manifest.Number : null, one.Manifest.Taken))];
+        var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
+        if (found.Select(one => $"'{one.Disk}' ({one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
+        {
+            throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. Select one with --disk.");
+        }
+        var wanted = found.LastOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
+            + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
+        // A backup without a readable manifest may be the newest, and an older one must not be restored in its place unnoticed.
+        var unreadable = catalog.Unreadable.FirstOrDefault(one => checkpoint is null && BackupCatalog.IsOf(one.Key, wanted.Disk.Image));
+        if ((catalog.ProblemOf(wanted) ?? unreadable.Value) is { } problem)
+        {
+            var complete = ofDisk.FindLast(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)?.Manifest.Checkpoint;
+            throw Refusal.Damaged($"'{wanted.Disk}' was not restored: {problem.TrimEnd('.')}. Put that backup back"
+                + $"{(complete is null ? "" : $", or restore the newest complete one with --checkpoint {complete}")}. {advice}");
+        }
+        return catalog.ChainOf(wanted).Select(link => link.File);
+    }
+
     static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> isMeant)
     {
         var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];

@@ -30,7 +30,7 @@ sealed class LayeredDisk : IImageFile
         }
         catch (Qcow2Refused refused)
         {
-            throw Refusal.Damaged($"{name}: {refused.Message}.");
+            throw Refusal.Damaged($"{name}: {refused.Message}. Replace it from a copy, or delete it to start a new chain.");
         }
     }
 

@@ -135,6 +135,8 @@ sealed class NodeService : INodeService
         return node.Guests.Guests();
     }
 
+    public IBackupAges? Backups { get; init; }
+
     public string Metrics() => metrics();
 
     public async Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null)

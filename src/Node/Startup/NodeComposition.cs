@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux;
@@ -68,7 +69,7 @@ static class NodeComposition
         live.Settled = node.Libvirt.RestoreDefinitionAsync;
         answering = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
-            hooks) { GuestTasks = tasks };
+            hooks) { GuestTasks = tasks, Backups = new BackupAges(options.State, ground.Uuid, metrics.Meter, ThisHost.BootClock) };
         return (node, answering, parts);
     }
 

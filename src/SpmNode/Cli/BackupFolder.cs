@@ -1,19 +1,26 @@
-using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
-using OvirtSpm.Node.Offline;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <param name="ReadBytes">Of the disk.</param>
-sealed record BackupReply(string Volume, string? Alias, string Checkpoint, string? Since, string File, long SizeBytes, long ReadBytes);
+/// <param name="Reason">Why an automatic backup is full or incremental.</param>
+sealed record BackupReply(
+    string Volume, string? Alias, string Checkpoint, string? Since, string File, long SizeBytes, long ReadBytes, string? Reason);
 
 /// <summary>The directory of one checkpoint. Its files get their names when the node has confirmed that they hold one moment.</summary>
-sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
+/// <param name="plans">By volume; null for a manual backup.</param>
+sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<string, BackupPlan>? plans = null, string? host = null)
+    : IDisposable
 {
     /// <summary>So long a backup outlives a command that was killed.</summary>
     const int IdleSeconds = 30;
 
-    readonly string path = Directory.CreateDirectory(Path.Combine(directory, work.Checkpoint), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
+    const int NoSpaceLeft = 28;
+
+    public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    readonly string path = Directory.CreateDirectory(Path.Combine(directory, work.Checkpoint), Private).FullName;
     readonly DateTimeOffset taken = DateTimeOffset.UtcNow;
     readonly List<ExportTarget> targets = [];
     readonly List<(ExportTarget Target, BackupManifest Manifest, BackupReply Reply)> written = [];
@@ -24,15 +31,13 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
         try
         {
             await (running is null ? CopyStoppedAsync(url, progress, stop) : CopyRunningAsync(running, progress, stop));
+            Publish();
         }
         catch (IOException failed)
         {
             throw Refusal.Unavailable(
-                $"no backup was written to {path}: {failed.Message.TrimEnd('.')}. Fix the cause, then repeat the command.");
-        }
-        foreach (var (target, manifest, _) in written)
-        {
-            manifest.Write(BackupManifest.PathOf(target.Publish()));
+                $"no backup was written to {path}: {failed.Message.TrimEnd('.')}. "
+                + $"{(failed.HResult == NoSpaceLeft ? "Free some space there" : "Fix the cause")}, then repeat the command.");
         }
         return [.. written.Select(one => one.Reply)];
     }
@@ -40,9 +45,26 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
     public void Dispose()
     {
         targets.ForEach(target => target.Dispose());
-        if (!Directory.EnumerateFileSystemEntries(path).Any())
+        BackupPruning.RemoveIfEmpty(path);
+    }
+
+    /// <summary>All disks or none.</summary>
+    void Publish()
+    {
+        List<string> files = [];
+        try
         {
-            Directory.Delete(path);
+            foreach (var (target, manifest, _) in written)
+            {
+                files.Add(target.Publish());
+                manifest.Write(BackupManifest.PathOf(files[^1]));
+                files.Add(BackupManifest.PathOf(files[^1]));
+            }
+        }
+        catch (IOException)
+        {
+            files.ForEach(File.Delete);
+            throw;
         }
     }
 
@@ -56,7 +78,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
         {
             foreach (var export in task.Guest!.Exports!)
             {
-                await AddAsync(export, task.Task, file => File.Exists(export.Socket) ? BackupCopy.WriteAsync(export, file, progress, stop)
+                await AddAsync(export, task.Task, plans?[export.Volume].Checkpoint, file => File.Exists(export.Socket)
+                    ? BackupCopy.WriteAsync(export, file, progress, stop)
                     : throw Refusal.Conflict($"{export.Socket} does not exist on this host. "
                         + $"Run the backup as root on the host of guest '{task.Guest.Name}'."), stop);
             }
@@ -83,7 +106,6 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
     async Task CopyStoppedAsync(string url, IProgress<double> progress, CancellationToken stop)
     {
         await using var node = TokenClient.OfUser(url);
-        await using var transfer = CommandPorts.OpenRemoteTransfer(url);
         foreach (var disk in work.Disks!)
         {
             var volume = await node.AskAsync(new GetVolumeRequest(disk));
@@ -91,18 +113,29 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
             {
                 throw Refusal.Conflict($"only the QEMU of a watched guest tracks the changes to '{disk}'. Omit --since for a full backup.");
             }
-            await AddAsync(new BackupExport(volume.Volume, volume.Image, volume.Alias, volume.VirtualSizeBytes, "", null, null), $"{Guid.NewGuid()}", async file =>
+            var download = await node.BeginDownloadAsync(volume.Volume, new RequestIds(0, Guid.NewGuid()).Next());
+            await using var content = new RemoteDisk(TokenClient.OfUser(url), download, $"disk '{volume.Alias ?? disk}'");
+            var chain = plans?[volume.Volume].Chain ?? [];
+            var last = chain is [.., var newest] ? newest : null;
+            using var former = last is null ? null : new LayeredDisk();
+            foreach (var (file, _) in chain)
             {
-                await transfer.ExportAsync(volume.Volume, file, DiskFormat.Qcow2, progress, stop);
-                return new FileInfo(file).Length;
-            }, stop);
+                await former!.AddAsync(file, ImageFile.Open(file));
+            }
+            await AddAsync(
+                new BackupExport(volume.Volume, volume.Image, volume.Alias, content.SizeBytes, "", null, last?.Manifest.Id),
+                $"{Guid.NewGuid()}", last, file => ComparedCopy.WriteAsync(content, former, file, progress, stop), stop);
         }
-        await Console.Error.WriteLineAsync(
-            "spm: this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
+        if (plans is null)
+        {
+            await Console.Error.WriteLineAsync(
+                "spm: this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
+        }
     }
 
+    /// <param name="planned">What an automatic backup is based on if it is an increment.</param>
     /// <param name="copy">Makes the file, and says how much it read.</param>
-    async Task AddAsync(BackupExport disk, string id, Func<string, Task<long>> copy, CancellationToken stop)
+    async Task AddAsync(BackupExport disk, string id, StoredBackup? planned, Func<string, Task<long>> copy, CancellationToken stop)
     {
         var name = string.Concat((disk.Alias ?? "disk").Take(60).Select(c => char.IsLetterOrDigit(c) || c is '-' ? c : '_'));
         var image = Guid.Parse(disk.Image).ToString()[..8];
@@ -112,18 +145,28 @@ sealed class BackupFolder(string directory, GuestWork.Backup work) : IDisposable
             throw Refusal.Conflict($"the backup {file} already exists. Choose another checkpoint or directory.");
         }
         var before = Path.Combine(directory, work.Since ?? "");
-        if (disk.Base is not null && !(Directory.Exists(before)
+        if (work.Since is not null && !(Directory.Exists(before)
             && BackupManifest.FilesIn(before, $"*-{image}.json").Any(manifest => BackupManifest.Read(manifest).Id == disk.Base)))
         {
             // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {before} does not contain the backup that this increment is "
                 + "based on. It cannot be restored without that backup."));
         }
+        // Another host with the same checkpoint name may have removed the empty folder.
+        Directory.CreateDirectory(path, Private);
         targets.Add(ExportTarget.At(file, replace: true));
         var read = await copy(targets[^1].Path);
+        var (plan, since) = (plans?[disk.Volume], disk.Base is null ? null : work.Since ?? planned!.Manifest.Checkpoint);
+        var reason = plan is null || since is null ? plan?.WhyFull
+            : disk.Context is null ? $"compared with '{since}'" : $"changes since '{since}'";
+        var hash = await BackupManifest.HashAsync(targets[^1].Path, stop);
         written.Add((
             targets[^1],
-            new BackupManifest(BackupManifest.Current, id, work.Checkpoint, disk.Base, work.Since, disk.Image, disk.Alias, disk.SizeBytes, taken, await BackupManifest.HashAsync(targets[^1].Path, stop)),
-            new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, work.Since, file, disk.SizeBytes, read)));
+            new BackupManifest(
+                BackupManifest.Current, id, work.Checkpoint, disk.Base, since, disk.Image, disk.Alias, disk.SizeBytes, taken, hash)
+            {
+                Number = plan?.Number, Host = host, FileBytes = new FileInfo(targets[^1].Path).Length,
+            },
+            new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, since, file, disk.SizeBytes, read, reason)));
     }
 }

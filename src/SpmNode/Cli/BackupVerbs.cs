@@ -11,8 +11,23 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm volume backup</c> and <c>restore</c>.</summary>
 static class BackupVerbs
 {
+    const int DefaultChainLength = 7;
+
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
+    static readonly Option<bool> auto = new("--auto")
+    {
+        Description = "for each disk, take an incremental backup where possible and a full one otherwise",
+    };
+    static readonly Option<bool> all = new("--all") { Description = "with --auto: all guests of this host, running or stopped" };
+    static readonly Option<int?> keep = new("--keep")
+    {
+        Description = "with --auto: delete the chains that a disk's newest N backups do not need; by default nothing is deleted",
+    };
+    static readonly Option<int?> fullEvery = new("--full-every")
+    {
+        Description = $"with --auto: start a new chain after this many backups; default {DefaultChainLength}",
+    };
 
     public static IEnumerable<Command> Create() => [Backup(), Restore()];
 
@@ -35,14 +50,26 @@ static class BackupVerbs
         var since = new Option<string>("--since") { Description = "back up only the changes since this checkpoint" };
         var socket = new Option<string>("--socket") { Description = "socket of QEMU's NBD server, if another program has started it" };
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
-        var command = new Command("backup", "Take a point-in-time backup, full or incremental, of the disks of a running guest.")
-            { disks, guest, to, serve, checkpoint, since, quiesce, socket, on, url, json };
+        var command = new Command("backup", "Take a point-in-time backup, full or incremental, of disks or guests.")
+            { disks, guest, all, to, auto, keep, fullEvery, serve, checkpoint, since, quiesce, socket, on, url, json };
         command.SetAction(async (parsed, stop) =>
         {
             var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.NameOfNow(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
             {
                 Disks = parsed.GetValue(disks) ?? [], Guest = parsed.GetValue(guest),
             };
+            if (parsed.GetValue(auto))
+            {
+                var conflicts = parsed.GetValue(serve) || (work.Since ?? parsed.GetValue(on)) is not null;
+                await (parsed.GetValue(to) is { Length: > 0 } folder && !conflicts
+                    ? AutoAsync(parsed, work, folder, stop)
+                    : throw Refusal.Invalid("--auto needs --to, and cannot be combined with --serve, --since or --on."));
+                return;
+            }
+            if (parsed.GetValue(all) || (parsed.GetValue(keep) ?? parsed.GetValue(fullEvery)) is not null)
+            {
+                throw Refusal.Invalid("--all, --keep and --full-every need --auto.");
+            }
             if (string.IsNullOrEmpty(parsed.GetValue(to)) != parsed.GetValue(serve) || work is { Disks: [], Guest: null })
             {
                 throw Refusal.Invalid("specify disks or --guest, and either --to or --serve.");
@@ -50,6 +77,17 @@ static class BackupVerbs
             await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
         });
         return command;
+    }
+
+    static Task AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
+    {
+        var (kept, length) = (parsed.GetValue(keep), parsed.GetValue(fullEvery) ?? DefaultChainLength);
+        if (parsed.GetValue(all) != work is { Disks: [], Guest: null } || work is { Disks: not [], Guest: not null })
+        {
+            throw Refusal.Invalid("specify either disks, --guest or --all.");
+        }
+        return kept < 1 || length < 1 ? throw Refusal.Invalid("--keep and --full-every must be at least 1.")
+            : new AutoBackup(CommonOptions.UrlOf(parsed, url), directory, kept, length, parsed.GetValue(json)).RunAsync(work, stop);
     }
 
     static async Task ServeAsync(ParseResult parsed, GuestWork.Backup work, string? on, CancellationToken stop)
@@ -80,15 +118,31 @@ static class BackupVerbs
 
     static Command Restore()
     {
-        var backups = new Argument<string[]>("backup") { Description = "DIRECTORY/CHECKPOINT of a full backup, then of each increment in order", Arity = ArgumentArity.OneOrMore };
+        var backups = new Argument<string[]>("backup")
+        {
+            Description = "the backup DIRECTORY; or DIRECTORY/CHECKPOINT of a full backup, then of each increment in order",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var checkpoint = new Option<string>("--checkpoint") { Description = "checkpoint to restore; the newest by default" };
         var disk = new Option<string>("--disk") { Description = "disk to restore, if the backup contains several" };
         var alias = new Option<string>("--alias", "--name") { Description = "alias of the new volume" };
         var (become, lun, sectorSize, wait) = (VolumeVerbs.FormatOption("--as"), CommonOptions.Lun(), CommonOptions.SectorSize(), CommonOptions.Wait());
         var command = new Command("restore", "Create a volume from a backup on this host.")
-            { backups, disk, alias, become, lun, url, sectorSize, wait, json };
+            { backups, disk, checkpoint, alias, become, lun, url, sectorSize, wait, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var set = await BackupSet.FindAsync(parsed.GetValue(backups)!, parsed.GetValue(disk), ImageFile.Open, stop);
+            var (places, which, moment) = (parsed.GetValue(backups)!, parsed.GetValue(disk), parsed.GetValue(checkpoint)?.Trim());
+            if (places is [var root] && Directory.Exists(root)
+                && !BackupManifest.FilesIn(root, "*.qcow2").Any(file => File.Exists(BackupManifest.PathOf(file))))
+            {
+                (places, which) = ([.. BackupSet.ChainIn(root, which, moment, ImageFile.Open)], null);
+                await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));
+            }
+            else if (moment is not null)
+            {
+                throw Refusal.Invalid("--checkpoint needs one existing backup directory, as it was given to 'spm volume backup --to'.");
+            }
+            var set = await BackupSet.FindAsync(places, which, ImageFile.Open, stop);
             using var content = new LayeredDisk();
             foreach (var (file, _) in set)
             {

@@ -94,7 +94,7 @@ static class LibvirtSetup
         return found;
     }
 
-    static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
+    public static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
 
     /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
     static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);

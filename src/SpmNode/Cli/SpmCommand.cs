@@ -21,6 +21,7 @@ public static class SpmCommand
         ["disk"] = DiskVerbs.Create,
         ["volume"] = VolumeVerbs.Create,
         ["snapshot"] = SnapshotVerbs.Create,
+        ["backup"] = BackupDirectoryVerbs.Create,
         ["template"] = TemplateVerbs.Create,
         ["image"] = ImageVerbs.Create,
         ["metadata"] = () => StorageKinds.Command("metadata"),

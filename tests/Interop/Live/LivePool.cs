@@ -22,10 +22,13 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
     public LiveMachine Guest => guest;
 
     /// <param name="kind">block or file.</param>
-    public static async Task<LivePool> StartAsync(string kind, int hosts, params string[] disks)
+    public static Task<LivePool> StartAsync(string kind, int hosts, params string[] disks) => StartAsync(kind, hosts, ioTimeout: 1, disks);
+
+    public static async Task<LivePool> StartAsync(string kind, int hosts, int ioTimeout, params string[] disks)
     {
         DemoTools.Need("qemu-system-x86_64");
-        var cluster = await (kind == "file" ? NodeCluster.InDirectoryAsync() : NodeCluster.CreateAsync(extent: "4M"));
+        var cluster = await (kind == "file"
+            ? NodeCluster.InDirectoryAsync(ioTimeout: ioTimeout) : NodeCluster.CreateAsync(extent: "4M", ioTimeout: ioTimeout));
         var nodes = await cluster.StartAsync([.. Enumerable.Range(1, hosts)]);
         var leader = await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);

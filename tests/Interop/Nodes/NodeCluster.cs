@@ -63,13 +63,13 @@ sealed class NodeCluster : IAsyncDisposable
 
     /// <summary>The domain is a directory.</summary>
     /// <param name="parent">What it lies in; a folder of the run unless given.</param>
-    public static async Task<NodeCluster> InDirectoryAsync(string? parent = null)
+    public static async Task<NodeCluster> InDirectoryAsync(string? parent = null, int ioTimeout = 1)
     {
         var cluster = new NodeCluster { KillTimer = true };
         try
         {
             cluster.Lun = Directory.CreateDirectory(parent ?? cluster.run.At("share")).FullName;
-            await cluster.MakeAsync(ioTimeout: 1, "--kind", "file");
+            await cluster.MakeAsync(ioTimeout, "--kind", "file");
             return cluster;
         }
         catch

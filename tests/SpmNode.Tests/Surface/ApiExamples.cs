@@ -43,6 +43,7 @@ static class ApiExamples
         new LibvirtHookRequest("prepare", $"<domain><name>vm1</name><uuid>{domain}</uuid></domain>"),
         new PlugDiskRequest("vm1", "data"),
         new GuestWork.Snapshot("before-update") { Disks = ["vm1"] },
+        new BackupReport([new(Volume, "vm1")], Succeeded: true),
         new LiveStep.End(LiveEnding.Settled) { Task = GuestTask },
         new PeerStep.Keep(GuestTask),
         new AddGrantRequest("prometheus", "metrics", "9F86D081884C7D659A2FEAA0C55AD015A3BF4F1B2B0B822CD15D6C15B0F00A08"),

@@ -36,9 +36,10 @@ static partial class NodePage
             // The node joins its parts to the meter: a part that is new has its metrics here without being named above.
             var options = new NodeOptions { HostId = 1, Name = "n", State = state, RunDirectory = state, Sleep = "none" };
             var address = new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80"));
-            NodeComposition.CreateNode(
+            var (_, service, _) = NodeComposition.CreateNode(
                 new NodeServices(options, new(address), metrics, page, new HashSet<int>(), new ListLogger()), domain,
                 parts => VolumeGroupParts.Create(parts, domain));
+            service.Backups!.Record(new([new(Api.ScriptedNode.Volume.Image)], Succeeded: true), [Api.ScriptedNode.Volume]);
             metrics.Readings = () => new NodeReadings(
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
                 Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0);

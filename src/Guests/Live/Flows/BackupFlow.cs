@@ -12,7 +12,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var backup = (GuestWork.Backup)asked;
         var quiesce = Quiescence.Checked(backup.Quiesce);
         var checkpoint = new Checkpoint(SnapshotList.Checked(backup.Checkpoint, "checkpoint"), Work.Id, Host.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-        var bases = disks.Select(disk => BaseOf(disk, backup.Since?.Trim())).ToList();
+        var bases = disks.Select(disk => BaseOf(disk, backup.Since?.Trim(), backup.Bases?.GetValueOrDefault(disk.Top.Name))).ToList();
         var socket = backup.Socket ?? await StartServerAsync(guest);
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
@@ -66,11 +66,11 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     /// <returns>Null for a full backup.</returns>
-    static Checkpoint? BaseOf(LiveDisk disk, string? since)
+    static Checkpoint? BaseOf(LiveDisk disk, string? since, string? task)
     {
         var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsWhole).Select(Checkpoint.Of).OfType<Checkpoint>().OrderBy(one => one.UnixMilliseconds).ToList();
         var called = disk.Top.Alias ?? disk.Top.Name;
-        return since is null ? null : whole.FindLast(one => one.Name == since) ?? throw Refusal.NotFound(
+        return since is null ? whole.Find(one => one.Task == task) : whole.FindLast(one => one.Name == since) ?? throw Refusal.NotFound(
             $"checkpoint '{since}' of disk '{called}' was lost or never existed. Create a full backup: omit --since. "
             + (whole.Count > 0 ? $"The disk has {string.Join(", ", whole.Select(one => $"'{one.Name}'"))}."
                 : "Checkpoints are lost when QEMU is killed, and by a snapshot or revert while no guest is running."));

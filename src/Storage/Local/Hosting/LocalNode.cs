@@ -130,6 +130,8 @@ sealed class LocalNode : INodeService
         return guests.Guests();
     }
 
+    public IBackupAges? Backups { get; init; }
+
     public string Metrics() => metrics();
 
     public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult<string?>(null);

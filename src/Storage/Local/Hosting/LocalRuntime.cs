@@ -4,6 +4,7 @@ using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
+using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;
@@ -55,7 +56,7 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
         var space = new SpaceMonitor(clock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         node = new LocalNode(
             store, new LocalStoragePool(store, ports), guests, refusals, space, history, (options.Name!, address.Url), page.Read, new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
-            ThisHost.Hooks(log.Warn));
+            ThisHost.Hooks(log.Warn)) { Backups = new BackupAges(options.State, store.Uuid, metrics.Meter, clock) };
         metrics.Readings = () => new NodeReadings(
             HostLook.Leading, 0, null, node.Seen.Space.FreeBytes, node.Seen.Volumes, 0, false, SizeBytes: node.Seen.Space.SizeBytes,
             ReserveBytes: node.Seen.Space.ReserveBytes,

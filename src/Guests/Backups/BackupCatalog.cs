@@ -1,0 +1,99 @@
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Guests.Backups;
+
+/// <summary>The backups in <c>DIRECTORY/CHECKPOINT/</c>, and their chains. The manifests are the only index.</summary>
+sealed partial class BackupCatalog
+{
+    readonly List<StoredBackup> backups = [];
+    readonly ILookup<(BackedUpDisk, string), StoredBackup> byDisk;
+    readonly ILookup<(string, string), StoredBackup> byImage;
+    readonly Dictionary<string, string?> verified = [];
+    readonly Func<string, IImageFile> open;
+
+    /// <param name="images">Reads only the backups of these images; null for all.</param>
+    public BackupCatalog(string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null)
+    {
+        this.open = open;
+        var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 };
+        var files = Directory.Exists(directory) ? Directory.GetFiles(directory, "*", options) : throw Refusal.NotFound(
+            $"{directory} is not a directory. Specify the one that was given to 'spm volume backup --to', and check that it is mounted.");
+        foreach (var file in files.Where(file => OurName().IsMatch(file)).Select(file => Path.ChangeExtension(file, ".qcow2")).Distinct()
+            .Where(file => images?.Any(image => IsOf(file, image)) ?? true))
+        {
+            try
+            {
+                backups.Add(new StoredBackup(file, BackupManifest.Read(BackupManifest.PathOf(file))));
+            }
+            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+            {
+                Unreadable[file] = failed.Message;
+            }
+        }
+        byDisk = backups.ToLookup(one => (one.Disk, one.Manifest.Id));
+        byImage = backups.ToLookup(one => (one.Manifest.Image, one.Manifest.Id));
+    }
+
+    public IReadOnlyList<StoredBackup> All => backups;
+
+    /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
+    public Dictionary<string, string> Unreadable { get; } = [];
+
+    public static bool IsOf(string file, string image) => file.EndsWith($"-{image.Split('-')[0]}.qcow2", StringComparison.Ordinal);
+
+    /// <summary>A disk's automatic backups, the newest first. They are numbered, because clocks can be wrong.</summary>
+    public List<StoredBackup> SeriesOf(BackedUpDisk disk) =>
+        [.. backups.Where(one => one.IsAutomatic && one.Disk == disk).OrderByDescending(one => one.Manifest.Number)];
+
+    /// <summary>A backup and those it depends on, the oldest first. It begins with an increment if a link is missing.</summary>
+    public List<StoredBackup> ChainOf(StoredBackup backup)
+    {
+        List<StoredBackup> chain = [backup];
+        while (BaseOf(chain[0]) is { } before && !chain.Contains(before))
+        {
+            chain.Insert(0, before);
+        }
+        return chain;
+    }
+
+    /// <summary>Why a backup cannot be restored, as far as that shows without reading the data.</summary>
+    public string? ProblemOf(StoredBackup backup) => ChainOf(backup) switch
+    {
+        [{ Manifest: { Base: not null } first }, ..] => $"the backup of checkpoint '{first.Since}' is missing",
+        var chain => chain.Select(link => !File.Exists(link.File) ? $"{link.File} is missing"
+            : new FileInfo(link.File) is { LinkTarget: null } file && file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated"
+            : null).FirstOrDefault(problem => problem is not null),
+    };
+
+    /// <summary>As <see cref="ProblemOf"/>, and compares the checksums. Each file is read once.</summary>
+    public async Task<string?> VerifyAsync(StoredBackup backup, CancellationToken stop)
+    {
+        var problem = ProblemOf(backup);
+        foreach (var link in ChainOf(backup))
+        {
+            problem ??= verified.TryGetValue(link.File, out var known) ? known : verified[link.File] = await CompareAsync(link, stop);
+        }
+        return problem;
+    }
+
+    /// <remarks>A disk may have been renamed between manual backups.</remarks>
+    StoredBackup? BaseOf(StoredBackup backup) => backup.Manifest.Base is not { } id ? null
+        : byDisk[(backup.Disk, id)].MaxBy(one => one.IsAutomatic)
+            ?? (backup.Manifest.Number is null && byImage[(backup.Manifest.Image, id)].ToList() is [var only] ? only : null);
+
+    async Task<string?> CompareAsync(StoredBackup link, CancellationToken stop)
+    {
+        try
+        {
+            using var content = open(link.File);
+            return await link.Manifest.DescribesAsync(content, stop) ? null : $"{link.File} has changed: checksum mismatch";
+        }
+        catch (IOException failed)
+        {
+            return $"{link.File} cannot be read: {failed.Message.TrimEnd('.')}";
+        }
+    }
+
+    [GeneratedRegex(@"-[0-9a-f]{8}\.(json|qcow2)\z")]
+    private static partial Regex OurName();
+}

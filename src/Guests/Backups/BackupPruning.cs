@@ -1,0 +1,55 @@
+namespace OvirtSpm.Guests.Backups;
+
+/// <summary>Deletes a disk's oldest chains of automatic backups, once enough newer backups have been verified.</summary>
+static class BackupPruning
+{
+    /// <returns>The deleted backups, and the first damage found in the kept ones.</returns>
+    public static async Task<(List<StoredBackup> Deleted, string? Damage)> RunAsync(
+        BackupCatalog catalog, BackedUpDisk disk, int keep, CancellationToken stop)
+    {
+        var series = catalog.SeriesOf(disk);
+        var others = catalog.All.Except(series).ToList();
+        List<StoredBackup> Unneeded(IEnumerable<StoredBackup> kept)
+        {
+            var roots = kept.Concat(others).Select(one => catalog.ChainOf(one)[0]).ToHashSet();
+            return series.FindAll(one => !roots.Contains(catalog.ChainOf(one)[0]));
+        }
+
+        // Most nights there is nothing to delete, so nothing is read.
+        if (Unneeded(series.Take(keep)) is [])
+        {
+            return ([], null);
+        }
+        var (count, damage) = (0, (string?)null);
+        for (var good = 0; good < keep && count < series.Count; count++)
+        {
+            var problem = await catalog.VerifyAsync(series[count], stop);
+            (good, damage) = (good + (problem is null ? 1 : 0), damage ?? problem);
+        }
+        var unneeded = Unneeded(series.Take(count));
+        // The newest first, and each manifest last: the next run completes an interrupted one.
+        foreach (var backup in unneeded)
+        {
+            File.Delete(backup.File);
+            File.Delete(BackupManifest.PathOf(backup.File));
+            RemoveIfEmpty(backup.Folder);
+        }
+        return (unneeded, damage);
+    }
+
+    public static void RemoveIfEmpty(string folder)
+    {
+        try
+        {
+            // Deleting a link would succeed whatever it leads to.
+            if (new DirectoryInfo(folder).LinkTarget is null)
+            {
+                Directory.Delete(folder);
+            }
+        }
+        catch (IOException)
+        {
+            // It has other disks' backups or the user's files, or it is already gone.
+        }
+    }
+}

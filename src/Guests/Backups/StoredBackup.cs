@@ -1,0 +1,16 @@
+namespace OvirtSpm.Guests.Backups;
+
+/// <summary>One checkpoint of one disk in a backup directory.</summary>
+/// <param name="File">The qcow2 file, which may be missing.</param>
+sealed record StoredBackup(string File, BackupManifest Manifest)
+{
+    public BackedUpDisk Disk => new(Manifest.Image, Manifest.Alias);
+
+    public string Folder => Path.GetDirectoryName(File)!;
+
+    /// <summary>Written by <c>--auto</c>, and not in a folder that the user has renamed or copied. No other backup is pruned.</summary>
+    public bool IsAutomatic => Manifest.Number is not null && Path.GetFileName(Folder) == Manifest.Checkpoint;
+
+    /// <summary>Only a guest task leaves a dirty bitmap.</summary>
+    public bool HasCheckpoint => LiveMark.TryParseTask(Manifest.Id, out _, out _);
+}

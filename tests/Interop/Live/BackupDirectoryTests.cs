@@ -1,0 +1,66 @@
+using OvirtSpm.Interop.Cli;
+using OvirtSpm.Interop.Nbd;
+using OvirtSpm.Interop.Nodes;
+using OvirtSpm.SpmNode.Cli;
+
+namespace OvirtSpm.Interop.Live;
+
+[Trait("suite", "guests")]
+public sealed class BackupDirectoryTests
+{
+    [Fact]
+    public async Task Damage_a_second_backup_and_a_full_directory_are_reported_and_nothing_needed_is_pruned()
+    {
+        await using var pool = await LivePool.StartAsync("file", 1, ioTimeout: 3, "raw");
+        using var small = await SmallFileSystem.MountAsync(24 << 20);
+        var to = small.Path;
+        var backup = $"volume backup raw --auto --to={to} --keep 2 --full-every 2 --checkpoint";
+        string FileOf(string checkpoint) => Directory.GetFiles($"{to}/{checkpoint}", "raw-*.qcow2").Single();
+        string Kept() => string.Concat(Directory.GetFiles(to, "raw-*.json", SearchOption.AllDirectories)
+            .Select(file => Directory.GetParent(file)!.Name).Order());
+        async Task<string> ChangeAsync(string command)
+        {
+            var disk = (await pool.Host.Client.ActivateAsync("raw", readOnly: false)).Socket;
+            await NbdTool.RunAsync("qemu-io", "-f", "raw", "-d", "unmap", "-c", command, disk);
+            await pool.Host.Client.DeactivateAsync("raw");
+            return disk;
+        }
+
+        // A stopped disk's increment has what was discarded, and what was written after a resize.
+        await ChangeAsync("write -P 1 4k 1M");
+        await pool.SpmAsync($"volume backup raw --to={to} --checkpoint m");
+        await pool.SpmAsync($"{backup} a");
+        await ChangeAsync("discard 60k 300k");
+        await pool.SpmAsync("volume extend raw 90M");
+        var changed = await ChangeAsync("write -P 2 85M 512");
+        Assert.Equal("a", (await pool.SpmAsync<BackupReply[]>($"{backup} b"))[0].Since);
+        await NbdTool.RunAsync("qemu-img", "rebase", "-u", "-F", "qcow2", "-b", FileOf("a"), FileOf("b"));
+        await NbdTool.RunAsync("qemu-img", "compare", "-F", "raw", FileOf("b"), changed);
+
+        using (File.Open(Directory.GetFiles($"{to}/.locks").Single(), FileMode.Open, FileAccess.ReadWrite, FileShare.None))
+        {
+            await pool.RefusedAsync($"{backup} x", "another backup of this disk");
+        }
+
+        // The newer chain is damaged, so the older one stays.
+        await pool.SpmAsync($"{backup} c");
+        await File.AppendAllTextAsync(FileOf("c"), "x");
+        await pool.RefusedAsync($"{backup} d", "checksum mismatch");
+        Assert.Equal("abcdm", Kept());
+
+        Directory.Delete($"{to}/c", recursive: true);
+        Assert.Contains("'c' is missing", (await CliSpm.RunAsync("backup", "verify", to)).Exits(1).Output);
+        await pool.RefusedAsync($"volume restore {to}", "--checkpoint b");
+        await pool.RefusedAsync($"{backup} e", "'c' is missing");
+        Assert.Equal("abdem", Kept());
+
+        await File.WriteAllTextAsync($"{to}/a/notes.json", "mine");
+        await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{to}/killed/.raw-01234567.qcow2.89abcdef.part")}/lock", "");
+        await pool.SpmAsync($"{backup} f");
+        Assert.Equal(("efm", true, false), (Kept(), File.Exists($"{to}/a/notes.json"), Directory.Exists($"{to}/killed")));
+
+        await ChangeAsync("write -P 3 0 30M");
+        await pool.RefusedAsync($"{backup} g", "No space left");
+        Assert.Equal(("efm", false), (Kept(), Directory.Exists($"{to}/g")));
+    }
+}
