@@ -27,7 +27,7 @@ sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
         (0, [.. "BZh"u8], Packed("bzip2", "bunzip2")),
         (0, [.. "PK"u8, 3, 4], Packed("zip", "unzip")),
         (0, [.. "7z"u8, 0xbc, 0xaf, 0x27, 0x1c], Packed("7z", "7z x")),
-        (257, [.. "ustar"u8], new("an archive (tar or OVA)", "unpack it first ('tar -xf'): the disk is one of the files in it")),
+        (257, [.. "ustar"u8], new("an archive (tar or OVA)", "unpack it first ('tar -xf'), or import an OVA with --format ova")),
         .. new[] { "<!DOCTYPE", "<!doctype", "<html", "<HTML", "<?xml" }.Select(start =>
             (0, Encoding.ASCII.GetBytes(start), new FileKind("a web page", "the download returned that instead of the disk image"))),
     ];

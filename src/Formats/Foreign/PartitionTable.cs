@@ -22,8 +22,11 @@ static class PartitionTable
     {
         var start = new byte[2 * LargeSector];
         await area.ReadAsync(0, start.AsMemory(0, (int)Math.Min(area.SizeBytes, start.Length)));
-        return Math.Max(Math.Max(GptEnd(start, Sector), GptEnd(start, LargeSector)), MbrEnd(start));
+        return End(start);
     }
+
+    public static long End(ReadOnlySpan<byte> start) =>
+        Math.Max(Math.Max(GptEnd(start, Sector), GptEnd(start, LargeSector)), MbrEnd(start));
 
     static long GptEnd(ReadOnlySpan<byte> start, int sector)
     {

@@ -19,6 +19,12 @@ public static class SourceHeader
             : check;
     }
 
+    /// <summary>For callers that refuse a doubtful raw disk instead of warning of it.</summary>
+    public static async ValueTask<string?> WhyNotRawAsync(IImageArea area, DiskFormat format) => format != DiskFormat.Raw ? null
+        : await FileKind.OfAsync(area) is { } kind ? $"it looks like {kind.Name}. If it is one, {kind.Advice}"
+        : await PartitionTable.EndAsync(area) > area.SizeBytes ? "it is shorter than its partition table requires. Get the file again"
+        : null;
+
     static async ValueTask<SourceCheck> ReadDeclaredAsync(IImageArea area, DiskFormat format) => format switch
     {
         DiskFormat.Raw => await ReadRawAsync(area),

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Imports;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -10,7 +11,7 @@ static class TemplateVerbs
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string> reference = new("template") { Description = "UUID, unique UUID prefix, or alias" };
 
-    public static Command Create() => new("template", "Externally stored images, for domains on local storage")
+    public static Command Create() => new("template", "Read-only images from which disks are created")
     {
         Add(),
         Verb("list", "List the templates of a domain.", [], async (pool, parsed, _) =>
@@ -56,63 +57,93 @@ static class TemplateVerbs
     {
         var uri = new Argument<string>("uri")
         {
-            Description = "a path, nbd://HOST/EXPORT, nbd+unix:///EXPORT?socket=PATH, spm://HOST:PORT/VOLUME, "
+            Description = "an http(s):// address, a path, nbd://HOST/EXPORT, nbd+unix:///EXPORT?socket=PATH, spm://HOST:PORT/VOLUME, "
                 + "or a scheme with a handler in /etc/spm/schemes",
         };
         var format = new Option<string>("--format")
         {
-            Description = "source format: raw, qcow2, vhd (vpc) or vmdk; tree: a tar archive of a container's root file system. For nbd "
-                + "and spm sources the default is raw",
+            Description = "source format: raw, qcow2, ova, vhd (vpc) or vmdk; tree: a tar archive of a container's root file system. "
+                + "For nbd and spm sources the default is raw",
         };
-        format.AcceptOnlyFromAmong("raw", "qcow2", "vhd", "vpc", "vmdk", "tree");
+        format.AcceptOnlyFromAmong("raw", "qcow2", "vhd", "vpc", "vmdk", "ova", "tree");
         var alias = new Option<string>("--alias", "--name") { Description = "alias of the template" };
         var uuid = new Option<string>("--uuid")
         {
             Description = "the template's UUID; repeating the command with the same UUID creates only one template",
         };
         var devices = new Option<bool>("--allow-devices") { Description = "for a tree: allow device nodes" };
-        return Verb("add", "Register an image as a template for new volumes. It is copied once, when it is first needed.",
-            [uri], async (pool, parsed, stop) =>
+        var size = new Option<string>("--size") { Description = "for an image that is imported: a virtual size larger than its own" };
+        var command = new Command("add", "Add a template. A download, a compressed image or an OVA is imported now; "
+            + "on local storage, other sources are copied when they are first needed.")
+            { uri, format, StagedImage.ChecksumOption, StagedImage.DiskOption, size, alias, uuid, devices, lun, url, json };
+        command.SetAction(async (parsed, stop) =>
         {
-            var source = Full(parsed.GetValue(uri)!);
-            if (Uri.TryCreate(source, UriKind.Absolute, out var address) && address.IsFile)
+            var (typed, bytes) = (parsed.GetValue(uri)!, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0);
+            var asked = new AddTemplateRequest(
+                parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(typed), parsed.GetValue(format) ?? "", parsed.GetValue(alias),
+                parsed.GetValue(devices));
+            using var image = new StagedImage(parsed, typed, asked.Format, bytes, parsed.GetValue(json));
+            // An administrator's own handler for http or https keeps its addresses.
+            var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
+                && parsed.GetValue(StagedImage.ChecksumOption) is null;
+            if (bytes == 0 && (hasHandler || !image.IsNeeded))
             {
-                await SourceFile.CheckAsync(address.LocalPath, isRaw: parsed.GetValue(format) == "raw", stop);
+                await RegisterAsync(parsed, asked, stop);
+                return;
             }
-            var made = await pool.AskAsync(new AddTemplateRequest(
-                parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", source, parsed.GetValue(format) ?? "", parsed.GetValue(alias),
-                parsed.GetValue(devices)));
+            var (place, node) = CommonOptions.Target(parsed, lun, url);
+            var made = asked.Format is "" ? throw Refusal.Invalid("specify the format of the unpacked image with --format, e.g. qcow2.")
+                : await new TemplateImport(place, node, parsed.GetValue(json)).RunAsync(image, asked, bytes, stop);
             VolumeOutput.PrintOne(made, parsed.GetValue(json));
-            var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
-            // Among templates the newest one has the name.
-            if (Array.Exists(namesakes, other => other.Role != "template"))
+            // Only shared domains have cow volumes. On local storage, the newest template has the name.
+            if (made.Format == "cow")
             {
                 VolumeOutput.WarnOfNamesakes(made);
             }
-        }, format, alias, uuid, devices);
+        });
+        return command;
     }
+
+    static async Task RegisterAsync(ParseResult parsed, AddTemplateRequest asked, CancellationToken stop)
+    {
+        await using var pool = Open(CommonOptions.Target(parsed, lun, url));
+        if (Uri.TryCreate(asked.Uri, UriKind.Absolute, out var address) && address.IsFile)
+        {
+            await SourceFile.CheckAsync(address.LocalPath, isRaw: asked.Format == "raw", stop);
+        }
+        var made = await pool.AskAsync(asked);
+        VolumeOutput.PrintOne(made, parsed.GetValue(json));
+        var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
+        // Among templates the newest one has the name.
+        if (Array.Exists(namesakes, other => other.Role != "template"))
+        {
+            VolumeOutput.WarnOfNamesakes(made);
+        }
+    }
+
+    static IStoragePool Open((string? Lun, string? Url) target) => target.Lun is null ? TokenClient.OfUser(target.Url!)
+        : StorageKinds.Local(target.Lun, "does not support templates by URI: 'spm volume import' imports an image, "
+            + "and 'spm volume template' turns it into a template").OpenOffline(wait: false);
 
     /// <summary>A node may run in another directory.</summary>
     static string Full(string typed) => typed.Contains(':', StringComparison.Ordinal) && !File.Exists(typed) ? typed
         : $"file://{string.Join('/', Path.GetFullPath(typed).Split('/').Select(Uri.EscapeDataString))}";
 
-    static Command Verb(string name, string what, Argument[] arguments, Func<IStoragePool, ParseResult, CancellationToken, Task> act, params Option[] more)
+    static Command Verb(string name, string what, Argument[] arguments, Func<IStoragePool, ParseResult, CancellationToken, Task> act)
     {
         var command = new Command(name, what);
         foreach (var argument in arguments)
         {
             command.Add(argument);
         }
-        foreach (var option in more.Concat([lun, url, json]))
+        foreach (var option in (Option[])[lun, url, json])
         {
             command.Add(option);
         }
         command.SetAction(async (parsed, stop) =>
         {
             var (place, node) = CommonOptions.Target(parsed, lun, url);
-            await using IStoragePool pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Local(place,
-                "does not support templates by URI: 'spm volume import' imports an image, "
-                + "and 'spm volume template' turns it into a template").OpenOffline(wait: false);
+            await using var pool = name == "list" && place is not null ? StorageKinds.Find(place).OpenReader() : Open((place, node));
             if (name == "forget")
             {
                 await ShortPrefix.CheckAsync(

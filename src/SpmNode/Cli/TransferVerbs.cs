@@ -3,7 +3,9 @@ using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Imports;
 using OvirtSpm.VolumeOps.Images;
+using static OvirtSpm.SpmNode.Imports.StagedImage;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -21,8 +23,11 @@ static class TransferVerbs
 
     static Command Import()
     {
-        var file = new Argument<string>("file") { Description = "a disk image on this host: a file or a block device" };
-        var format = Format("the format of the file; it is never probed", required: true);
+        var file = new Argument<string>("file")
+        {
+            Description = "a file, a block device or an http(s):// address; gzip, xz and zstd files are unpacked",
+        };
+        var format = Format("the format of the unpacked file; it is never probed", required: true, "ova");
         var become = VolumeVerbs.FormatOption("--as");
         var size = new Option<string>("--size") { Description = "a virtual size larger than the file's; the rest reads as zeros" };
         var alias = new Option<string>("--alias", "--name") { Description = "alias of the volume" };
@@ -30,15 +35,22 @@ static class TransferVerbs
         {
             Description = "the volume's UUID; repeating the command with the same UUID creates only one volume",
         };
-        var command = new Command("import", "Create a volume from a disk image on this host.")
-            { file, format, become, size, alias, uuid, lun, url, sectorSize, wait, json };
+        var command = new Command("import", "Create a volume from a disk image on this host or on the web.")
+            { file, format, ChecksumOption, DiskOption, become, size, alias, uuid, lun, url, sectorSize, wait, json };
         command.SetAction(async (parsed, stop) =>
         {
             var path = parsed.GetValue(file)!;
             var request = new CreateVolumeRequest(
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0, parsed.GetValue(become)!,
                 parsed.GetValue(alias), false, ids.Next());
-            using var source = await ImageSource.OpenStillAsync(path, Declared(parsed.GetValue(format)!), ImageFile.Open(path));
+            using var image = new StagedImage(parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes, parsed.GetValue(json));
+            if (image.IsNeeded)
+            {
+                // A pool that cannot be reached is reported before the download, not after it.
+                await using var reader = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
+                await reader.AskAsync(new GetDomainRequest(), null, stop);
+            }
+            using var source = await image.OpenAsync(stop);
             WarnOf(source);
             // The increments of earlier releases are not marked in their headers.
             if (await BackupManifest.IsIncrementAsync(path, source.File, stop))
@@ -173,13 +185,11 @@ static class TransferVerbs
             : CommandPorts.OpenRemoteTransfer(address!);
     }
 
-    static Option<string> Format(string what, bool required)
+    static Option<string> Format(string what, bool required, params string[] more)
     {
-        var format = new Option<string>("--format") { Description = what + ": raw, qcow2, vhd (vpc) or vmdk", Required = required };
-        format.AcceptOnlyFromAmong("raw", "qcow2", "vhd", "vpc", "vmdk");
+        var words = string.Join(", ", ["raw", "qcow2", .. more, "vhd (vpc) or vmdk"]);
+        var format = new Option<string>("--format") { Description = $"{what}: {words}", Required = required };
+        format.AcceptOnlyFromAmong(["raw", "qcow2", "vhd", "vpc", "vmdk", .. more]);
         return format;
     }
-
-    /// <summary>A VHD is 'vpc' to QEMU, and to whoever comes from there.</summary>
-    static DiskFormat Declared(string word) => word == "vhd" ? DiskFormat.Vpc : Enum.Parse<DiskFormat>(word, ignoreCase: true);
 }

@@ -1,3 +1,5 @@
+using OvirtSpm.Qemu;
+
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
 /// <summary>An archive as it lies there, from its first byte to its last; tells how much of it was read.</summary>

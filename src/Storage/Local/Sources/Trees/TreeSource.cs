@@ -1,3 +1,5 @@
+using OvirtSpm.Qemu;
+
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
 /// <summary>The root file system of a container, from an archive that is read once.</summary>

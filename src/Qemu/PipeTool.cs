@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using OvirtSpm.Qemu;
 
-namespace OvirtSpm.Storage.Local.Sources.Trees;
+namespace OvirtSpm.Qemu;
 
 /// <summary>A program that is given a stream; it ends with whoever uses it.</summary>
 sealed class PipeTool : IAsyncDisposable
@@ -14,7 +13,7 @@ sealed class PipeTool : IAsyncDisposable
     /// <param name="makesFiles">It needs this program's own rights.</param>
     public PipeTool(string program, string package, IEnumerable<string> arguments, TimeProvider clock, bool makesFiles = false)
     {
-        var missing = $"{program} is not installed; it unpacks archives of root file systems. Install {package}.";
+        var missing = $"{program} is not installed; it is needed to unpack this file. Install {package}.";
         // Its words are read here.
         process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, talks: true, makesFiles);
         (complaint, this.clock) = (new CapturedOutput(process.StandardError), clock);

@@ -1,4 +1,4 @@
-namespace OvirtSpm.Storage.Local.Sources.Trees;
+namespace OvirtSpm.Qemu;
 
 /// <summary>Bytes that come once, in order.</summary>
 abstract class ForwardStream : Stream

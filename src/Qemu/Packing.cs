@@ -1,4 +1,4 @@
-namespace OvirtSpm.Storage.Local.Sources.Trees;
+namespace OvirtSpm.Qemu;
 
 /// <summary>How an archive is packed, and what unpacks it.</summary>
 sealed record Packing(string Program, string Package)
@@ -11,10 +11,15 @@ sealed record Packing(string Program, string Package)
     {
         var mark = new byte[Math.Min(LongestMark, file.SizeBytes)];
         await file.ReadAsync(0, mark);
-        return mark switch
+        return Of(mark);
+    }
+
+    public static Packing? Of(ReadOnlySpan<byte> start)
+    {
+        return start switch
         {
             [0x1F, 0x8B, ..] => new("gzip", "gzip"),
-            [0xFD, 0x37, 0x7A, 0x58, 0x5A, 0x00] => new("xz", "xz-utils"),
+            [0xFD, 0x37, 0x7A, 0x58, 0x5A, 0x00, ..] => new("xz", "xz-utils"),
             // The second one is skipped; tools that pack in parallel begin with it.
             [0x28, 0xB5, 0x2F, 0xFD, ..] or [>= 0x50 and <= 0x5F, 0x2A, 0x4D, 0x18, ..] => new("zstd", "zstd"),
             _ => null,

@@ -1,0 +1,51 @@
+using Microsoft.Win32.SafeHandles;
+using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Foreign;
+
+namespace OvirtSpm.SpmNode.Imports;
+
+/// <summary>A temporary copy of an image, with holes for zeros. It outgrows neither its disk's size nor its file system.</summary>
+/// <param name="statedBytes">The disk's size according to the user; 0 to take it from the image.</param>
+sealed class SparseFile(string path, string name, long statedBytes) : IDisposable
+{
+    public const int PieceBytes = 1 << 20;
+
+    const int HoleBytes = 64 << 10;
+
+    /// <summary>Left free in the file system, and allowed for the metadata of a small image.</summary>
+    const long MarginBytes = 256 << 20;
+
+    readonly SafeFileHandle file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write);
+    long length;
+
+    public void Append(byte[] piece, int count)
+    {
+        if (statedBytes == 0)
+        {
+            var size = StatedSize.Of(piece);
+            statedBytes = size is > 0 and < DomainLimits.LargestDiskBytes ? size : DomainLimits.LargestDiskBytes;
+        }
+        if ((length + count - MarginBytes) / 2 > statedBytes)
+        {
+            throw Refusal.Conflict($"{name} unpacks to more than twice the disk's stated size, {SizeText.Format(statedBytes)}. "
+                + "Nothing was imported. If the image really is that large, specify its size with --size.");
+        }
+        if (new DriveInfo(path).AvailableFreeSpace < MarginBytes)
+        {
+            throw Refusal.NoSpace($"{name} does not fit in {Directory.GetParent(path)!.Parent}, where it is unpacked. "
+                + "Nothing was imported. Set TMPDIR to a directory with more free space.");
+        }
+        for (var at = 0; at < count; at += HoleBytes)
+        {
+            if (piece.AsSpan(at, Math.Min(HoleBytes, count - at)) is var block && block.ContainsAnyExcept((byte)0))
+            {
+                RandomAccess.Write(file, block, length + at);
+            }
+        }
+        length += count;
+    }
+
+    public void Finish() => RandomAccess.SetLength(file, length);
+
+    public void Dispose() => file.Dispose();
+}

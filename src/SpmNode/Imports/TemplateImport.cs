@@ -1,0 +1,54 @@
+using OvirtSpm.Node.Offline;
+
+namespace OvirtSpm.SpmNode.Imports;
+
+/// <summary>Creates a template from an image that the command fetches, so that no node contacts an address on a user's behalf.</summary>
+sealed class TemplateImport(string? domain, string? url, bool quiet)
+{
+    public async Task<VolumeReply> RunAsync(StagedImage image, AddTemplateRequest asked, long sizeBytes, CancellationToken stop)
+    {
+        await using (var reader = domain is null ? TokenClient.OfUser(url!) : StorageKinds.Find(domain).OpenReader())
+        {
+            var volumes = await reader.AskAsync(new ListVolumesRequest(), null, stop);
+            if (Guid.TryParse(asked.Template, out var uuid) && volumes.FirstOrDefault(one => one.Volume == $"{uuid}") is { } there)
+            {
+                return there.Role == "template" ? there : throw Refusal.Conflict(
+                    $"volume {uuid} already exists and is not a template. Choose another UUID, or convert it with 'spm volume template'.");
+            }
+        }
+        if (asked.Format == "tree")
+        {
+            var added = await AskAsync(asked with { Uri = new Uri(await image.FetchAsync(stop)).AbsoluteUri });
+            return await CompleteAsync(added, new FetchTemplateRequest(added.Volume), new ForgetTemplateRequest(added.Volume));
+        }
+        using var source = await image.OpenAsync(stop);
+        var request = new CreateVolumeRequest(
+            asked.Template, null, sizeBytes, "cow", asked.Alias, Request: new RequestIds(0, Guid.NewGuid()).Next());
+        var imported = await TerminalProgress.RunAsync("importing", quiet, async progress =>
+        {
+            await using var pool = domain is null ? CommandPorts.OpenRemoteTransfer(url!) : StorageKinds.Find(domain).OpenTransfer(false);
+            return await pool.ImportAsync(request, source, progress, stop);
+        });
+        return await CompleteAsync(imported, new VolumeChange.Share { Volume = imported.Volume }, new DeleteVolumeRequest(imported.Volume));
+    }
+
+    async Task<VolumeReply> CompleteAsync(VolumeReply created, IPoolRequest<VolumeReply> finish, IPoolRequest<DeleteVolumeReply> undo)
+    {
+        try
+        {
+            return await AskAsync(finish) with { Namesakes = created.Namesakes };
+        }
+        catch (Refusal failed)
+        {
+            var isUndone = (await Task.WhenAny(AskAsync(undo))).IsCompletedSuccessfully;
+            throw new Refusal(failed.Code,
+                $"{failed.Message} {(isUndone ? "Nothing was imported." : $"Volume {created.Volume} is left over; delete it.")}");
+        }
+    }
+
+    async Task<T> AskAsync<T>(IPoolRequest<T> request)
+    {
+        await using var pool = domain is null ? TokenClient.OfUser(url!) : StorageKinds.Find(domain).OpenOffline(wait: false);
+        return await pool.AskAsync(request, new Progress<double>());
+    }
+}

@@ -1,0 +1,151 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Security.Cryptography;
+using System.Text;
+using OvirtSpm.Qemu;
+using Polly;
+using Polly.Retry;
+
+namespace OvirtSpm.SpmNode.Imports;
+
+/// <summary>A file on a web server as one stream. A broken connection is resumed, provided that the file has not changed.</summary>
+sealed class WebDownload(Uri address) : ForwardStream
+{
+    static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
+
+    /// <summary>A wrong address fails within a second; a download that has begun gets a minute to continue.</summary>
+    static readonly ResiliencePipeline opening = Retrying(2), resuming = Retrying(8);
+
+    readonly HttpClient http = new() { Timeout = Timeout.InfiniteTimeSpan };
+    readonly IncrementalHash received = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    HttpResponseMessage? response;
+    Stream? body;
+    RangeConditionHeaderValue? version;
+    long position;
+
+    public string Name => NameOf(address);
+
+    public long? SizeBytes { get; private set; }
+
+    public bool IsWebPage => response?.Content.Headers.ContentType?.MediaType == "text/html";
+
+    /// <summary>The end of the file cannot be told from a lost connection.</summary>
+    public bool IsOpenEnded => SizeBytes is null && response?.Headers.TransferEncodingChunked != true;
+
+    /// <summary>Without the password and the query, which may be a signature.</summary>
+    public static string NameOf(Uri web) => web.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+
+    /// <returns>Null for a path or another scheme.</returns>
+    public static Uri? AddressOf(string typed) => typed.Trim().ToLowerInvariant().Split("://") is not ["http" or "https", _, ..] ? null
+        : Uri.TryCreate(typed.Trim(), UriKind.Absolute, out var parsed) ? parsed
+        : throw Refusal.Invalid("the web address is not valid: use https://HOST/PATH. In a password, write '/' as %2F and '@' as %40.");
+
+    /// <summary>Reads the response's headers.</summary>
+    public async Task OpenAsync(CancellationToken stop) => await ReadAsync(opening, Memory<byte>.Empty, stop);
+
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        ReadAsync(resuming, buffer, cancellationToken);
+
+    protected override void Dispose(bool disposing)
+    {
+        response?.Dispose();
+        http.Dispose();
+        received.Dispose();
+        base.Dispose(disposing);
+    }
+
+    static ResiliencePipeline Retrying(int retries) => new ResiliencePipelineBuilder().AddRetry(new RetryStrategyOptions
+    {
+        ShouldHandle = new PredicateBuilder().Handle<Exception>(IsTransient),
+        MaxRetryAttempts = retries, Delay = TimeSpan.FromMilliseconds(250), BackoffType = DelayBackoffType.Exponential,
+    }).Build();
+
+    static bool IsTransient(Exception failed) => failed is IOException or HttpRequestException or OperationCanceledException;
+
+    async ValueTask<int> ReadAsync(ResiliencePipeline retries, Memory<byte> buffer, CancellationToken stop)
+    {
+        try
+        {
+            return await retries.ExecuteAsync(token => ReadOnceAsync(buffer, token), stop);
+        }
+        catch (Exception failed) when (IsTransient(failed) && !stop.IsCancellationRequested)
+        {
+            var why = failed is OperationCanceledException ? "the server does not respond" : failed.GetBaseException().Message.TrimEnd('.');
+            throw Refusal.Unavailable($"{Name} {(position > 0 ? $"was cut off after {position} bytes" : "cannot be downloaded")}: {why}. "
+                + $"Check the address, the network and the variable {address.Scheme}_proxy, then try again.");
+        }
+    }
+
+    async ValueTask<int> ReadOnceAsync(Memory<byte> buffer, CancellationToken stop)
+    {
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        silence.CancelAfter(SilenceLimit);
+        // Stays null if this attempt fails, so that the next one reconnects.
+        var stream = Interlocked.Exchange(ref body, null) ?? await ConnectAsync(silence);
+        var count = buffer.IsEmpty ? 0 : await stream.ReadAsync(buffer, silence.Token);
+        if (count == 0 && !buffer.IsEmpty && position < SizeBytes)
+        {
+            throw new IOException("the server closed the connection");
+        }
+        received.AppendData(buffer.Span[..count]);
+        (body, position) = (stream, position + count);
+        return count;
+    }
+
+    /// <remarks>Always from the original address: the target of a redirect may have expired.</remarks>
+    async Task<Stream> ConnectAsync(CancellationTokenSource silence)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, address);
+        request.Headers.UserAgent.ParseAdd("ovirt-spm");
+        if (Uri.UnescapeDataString(address.UserInfo) is { Length: > 0 } login)
+        {
+            request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        }
+        if (position > 0 && version is not null && SizeBytes is not null)
+        {
+            (request.Headers.Range, request.Headers.IfRange) = (new RangeHeaderValue(position, null), version);
+        }
+        response?.Dispose();
+        response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, silence.Token);
+        var (stream, content) = (await response.Content.ReadAsStreamAsync(silence.Token), response.Content.Headers);
+        var current = response.Headers.ETag is { IsWeak: false } tag ? new RangeConditionHeaderValue(tag)
+            : content.LastModified is { } time ? new RangeConditionHeaderValue(time) : null;
+        switch (response.StatusCode)
+        {
+            case HttpStatusCode.OK:
+                await SkipReceivedAsync(stream, silence);
+                (version, SizeBytes) = (current, content.ContentLength);
+                return stream;
+            case HttpStatusCode.PartialContent
+                when Equals(current, version) && content.ContentRange is { } range && (range.From, range.Length) == (position, SizeBytes):
+                return stream;
+            case HttpStatusCode.PartialContent or HttpStatusCode.RequestedRangeNotSatisfiable:
+                // Another mirror, or another file: the next attempt starts over and compares.
+                version = null;
+                throw new IOException("the server returned a wrong part of the file");
+            case >= HttpStatusCode.InternalServerError or HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests:
+                throw new IOException($"the server returned {(int)response.StatusCode} {response.ReasonPhrase}");
+            case var status:
+                throw new Refusal(status == HttpStatusCode.NotFound ? RefusalCode.NotFound : RefusalCode.Unavailable,
+                    $"{Name} cannot be downloaded: the server returned {(int)status} {response.ReasonPhrase}"
+                    + $"{(response.Headers.Location is null ? "" : ", a redirect in a loop or from https to http")}. Check the address.");
+        }
+    }
+
+    /// <summary>The server sends the whole file again. Its beginning must be what has been received.</summary>
+    async Task SkipReceivedAsync(Stream stream, CancellationTokenSource silence)
+    {
+        using var again = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var buffer = new byte[64 << 10];
+        for (long left = position, count = 1; left > 0 && count > 0; left -= count)
+        {
+            silence.CancelAfter(SilenceLimit);
+            count = await stream.ReadAsync(buffer.AsMemory(0, (int)Math.Min(left, buffer.Length)), silence.Token);
+            again.AppendData(buffer, 0, (int)count);
+        }
+        if (!again.GetCurrentHash().SequenceEqual(received.GetCurrentHash()))
+        {
+            throw Refusal.Conflict($"{Name} changed on the server during the download. Nothing was imported; repeat the command.");
+        }
+    }
+}
