@@ -1,3 +1,4 @@
+using System.Buffers;
 using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Api.Client;
@@ -9,7 +10,7 @@ delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<
 /// <param name="open">What a file reads as.</param>
 sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
 {
-    const int PieceBytes = 4 << 20;
+    const int PieceBytes = 4 << 20, InFlight = 4;
 
     readonly NodeClient asked = TokenClient.OfUser(url);
     readonly RequestIds ids = new(0, Guid.NewGuid());
@@ -22,14 +23,8 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         var transfer = await spm.BeginUploadAsync(new UploadRequest(file.VirtualSizeBytes, request));
         return await InAsync(spm, transfer.Transfer, stop, async () =>
         {
-            foreach (var run in runs)
-            {
-                // QEMU counts whole sectors: what it adds behind the end is not part of the disk.
-                await SendAsync(
-                    spm, transfer.Transfer, async (at, into) => await disk.ReadAsync(at, into, CancellationToken.None),
-                    run with { Length = Math.Min(run.Length, file.VirtualSizeBytes - run.Start) },
-                    at => progress.Report((double)at / file.VirtualSizeBytes), stop);
-            }
+            await SendAsync(spm, transfer.Transfer, (at, into) => disk.ReadAsync(at, into, CancellationToken.None),
+                runs, file.VirtualSizeBytes, progress, stop);
             file.RequireUnchanged();
             return await spm.FinishTransferAsync(transfer.Transfer);
         });
@@ -97,12 +92,10 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             return await InAsync(there, upload.Transfer, stop, async () =>
             {
                 // R24: a repeated request finds its upload complete.
-                foreach (var extent in upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer))
-                {
-                    await SendAsync(
-                        there, upload.Transfer, async (at, into) => (await here.GetAsync(download.Transfer, at, into.Length)).CopyTo(into),
-                        new DiskRun(extent.Start, extent.Length, extent.Zero), at => progress.Report(1.0 * at / download.SizeBytes), stop);
-                }
+                var extents = upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer);
+                await SendAsync(
+                    there, upload.Transfer, async (at, into) => (await here.GetAsync(download.Transfer, at, into.Length)).CopyTo(into),
+                    extents.Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero)), download.SizeBytes, progress, stop);
                 await here.FinishTransferAsync(download.Transfer);
                 return await there.FinishTransferAsync(upload.Transfer);
             });
@@ -111,24 +104,41 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
 
     public ValueTask DisposeAsync() => asked.DisposeAsync();
 
+    /// <summary>Several pieces are in flight, so that reading, the network and the SPM's writes overlap.</summary>
     static async Task SendAsync(
-        NodeClient spm, string transfer, Func<long, Memory<byte>, Task> read, DiskRun run, Action<long> sent, CancellationToken stop)
+        NodeClient spm, string transfer, Func<long, Memory<byte>, Task> read, IEnumerable<DiskRun> runs, long sizeBytes,
+        IProgress<double> progress, CancellationToken stop)
     {
-        var buffer = run.Zero ? [] : new byte[PieceBytes];
-        for (var at = run.Start; at < run.Start + run.Length;)
+        Queue<Task> sending = [];
+        try
         {
-            stop.ThrowIfCancellationRequested();
-            var left = run.Start + run.Length - at;
-            var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, left));
-            if (!run.Zero)
+            foreach (var run in runs)
             {
-                await read(at, piece);
+                // QEMU counts whole sectors: what it adds behind the end is not part of the disk.
+                for (long at = run.Start, end = Math.Min(run.Start + run.Length, sizeBytes); at < end;)
+                {
+                    await (sending.Count == InFlight ? sending.Dequeue() : Task.CompletedTask);
+                    stop.ThrowIfCancellationRequested();
+                    var length = run.Zero ? end - at : Math.Min(PieceBytes, end - at);
+                    sending.Enqueue(run.Zero ? ZeroAsync(at, length) : PutAsync(at, (int)length));
+                    progress.Report((double)(at += length) / sizeBytes);
+                }
             }
-            var zero = piece.Span.IndexOfAnyExcept((byte)0) < 0;
-            var length = run.Zero ? left : piece.Length;
-            await (zero ? spm.ChangeUploadAsync(transfer, new UploadChange.Zero(at, length)) : spm.PutAsync(transfer, at, piece));
-            at += length;
-            sent(at);
+        }
+        finally
+        {
+            await Task.WhenAny(Task.WhenAll(sending));
+        }
+        await Task.WhenAll(sending);
+
+        Task ZeroAsync(long at, long length) => spm.ChangeUploadAsync(transfer, new UploadChange.Zero(at, length));
+
+        async Task PutAsync(long at, int length)
+        {
+            using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
+            var piece = buffer.Memory[..length];
+            await read(at, piece);
+            await (piece.Span.ContainsAnyExcept((byte)0) ? spm.PutAsync(transfer, at, piece) : ZeroAsync(at, length));
         }
     }
 

@@ -23,7 +23,8 @@ static class CommandPorts
     /// <summary>Disks in and out of a pool through its nodes; the files are this host's.</summary>
     public static RemoteTransfer OpenRemoteTransfer(string url) => new RemoteTransfer(
         url,
-        (source, stop) => QemuTransfer.OpenAsync(new UnixVolumeServer(), Scratch.Value, source, ThisHost.BootClock, stop),
+        async (source, stop) => source.Format == DiskFormat.Raw ? new RawFileDisk(source)
+            : await QemuTransfer.OpenAsync(new UnixVolumeServer(), Scratch.Value, source, ThisHost.BootClock, stop),
         async (raw, path, format, progress, stop) =>
         {
             using var source = await ImageSource.OpenAsync(raw, DiskFormat.Raw, ImageFile.Open(raw));
