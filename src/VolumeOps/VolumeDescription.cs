@@ -21,7 +21,10 @@ static class VolumeDescription
         activeOn,
         [.. volume.Problems.Select(problem => problem.Text)],
         volume.Slot?.Description, volume.Slot?.Legality.ToString().ToLowerInvariant(), volume.Slot?.Generation,
-        Flat: volume.Slot?.IsFlat() == true ? true : null);
+        Flat: volume.Slot?.IsFlat() == true ? true : null)
+    {
+        Scratch = volume.Mark?.Kind == LiveKind.Spare ? true : null,
+    };
 
     static string State(VolumeInfo volume) =>
         volume.Tags.Initializing ? "initializing"

@@ -13,7 +13,8 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
     readonly List<BackupReply> written = [];
     readonly List<Refusal> failures = [];
 
-    public async Task RunAsync(GuestWork.Backup work, CancellationToken stop)
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync(GuestWork.Backup work, CancellationToken stop)
     {
         await using var node = TokenClient.OfUser(url);
         var status = await node.StatusAsync();
@@ -51,10 +52,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         {
             Output.Say(asJson, written, $"host '{status.Name}' has no guests to back up");
         }
-        if (failures is [var first, ..])
-        {
-            throw new Refusal(first.Code, string.Join('\n', failures.Select(failure => failure.Message)));
-        }
+        return failures is [] ? 0 : Failures.Tell(string.Join('\n', failures.Select(failure => failure.Message)), $"{failures[0].Code}");
     }
 
     async Task WriteAsync(VolumeReply[] disks, GuestWork.Backup work, string host, CancellationToken stop)

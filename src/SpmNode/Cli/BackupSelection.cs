@@ -19,7 +19,7 @@ sealed class BackupSelection(NodeClient node, StatusReply status, string directo
         // For a moment after a snapshot, a guest is still listed with the volume below its top.
         string? GuestOf(VolumeReply top) => guests.FirstOrDefault(guest =>
             guest.Disks.Any(disk => disk.Volume == top.Volume || disk.Volume == top.Parent && IsWrittenHere(top)))?.Name;
-        var tops = all.Select(disk => disk.Top).Where(top => top is { Role: "leaf", Format: not "tree" }).ToList();
+        var tops = all.Select(disk => disk.Top).Where(top => top is { Role: not "template", Format: not "tree" }).ToList();
         var chosen = work switch
         {
             { Disks: [_, ..] named } => await NamedAsync(named),

@@ -61,10 +61,9 @@ static class BackupVerbs
             if (parsed.GetValue(auto))
             {
                 var conflicts = parsed.GetValue(serve) || (work.Since ?? parsed.GetValue(on)) is not null;
-                await (parsed.GetValue(to) is { Length: > 0 } folder && !conflicts
+                return await (parsed.GetValue(to) is { Length: > 0 } folder && !conflicts
                     ? AutoAsync(parsed, work, folder, stop)
                     : throw Refusal.Invalid("--auto needs --to, and cannot be combined with --serve, --since or --on."));
-                return;
             }
             if (parsed.GetValue(all) || (parsed.GetValue(keep) ?? parsed.GetValue(fullEvery)) is not null)
             {
@@ -75,11 +74,12 @@ static class BackupVerbs
                 throw Refusal.Invalid("specify disks or --guest, and either --to or --serve.");
             }
             await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
+            return 0;
         });
         return command;
     }
 
-    static Task AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
+    static Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
     {
         var (kept, length) = (parsed.GetValue(keep), parsed.GetValue(fullEvery) ?? DefaultChainLength);
         if (parsed.GetValue(all) != work is { Disks: [], Guest: null } || work is { Disks: not [], Guest: not null })

@@ -41,8 +41,7 @@ sealed class TemplateImport(string? domain, string? url, bool quiet)
         catch (Refusal failed)
         {
             var isUndone = (await Task.WhenAny(AskAsync(undo))).IsCompletedSuccessfully;
-            throw new Refusal(failed.Code,
-                $"{failed.Message} {(isUndone ? "Nothing was imported." : $"Volume {created.Volume} is left over; delete it.")}");
+            throw isUndone ? failed : new Refusal(failed.Code, $"{failed.Message} Volume {created.Volume} is left over; delete it.");
         }
     }
 

@@ -72,7 +72,9 @@ sealed class WebDownload(Uri address) : ForwardStream
         {
             var why = failed is OperationCanceledException ? "the server does not respond" : failed.GetBaseException().Message.TrimEnd('.');
             throw Refusal.Unavailable($"{Name} {(position > 0 ? $"was cut off after {position} bytes" : "cannot be downloaded")}: {why}. "
-                + $"Check the address, the network and the variable {address.Scheme}_proxy, then try again.");
+                + (failed is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+                    ? "Check the server's certificate; add a private CA with update-ca-certificates."
+                    : $"Check the address, the network and the variable {address.Scheme}_proxy, then try again."));
         }
     }
 

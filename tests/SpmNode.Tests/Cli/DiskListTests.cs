@@ -21,7 +21,7 @@ public sealed class DiskListTests
         var disks = DiskSummary.Of(
         [
             Layer("s", "internal", "t"), Layer("t", "template", null), Layer("a", "leaf", "s"), Layer("b", "leaf", "missing"),
-            Layer("x", "internal", "y"), Layer("y", "internal", "x"),
+            Layer("x", "internal", "y"), Layer("y", "internal", "x"), Layer("z", "leaf", null) with { Scratch = true },
         ]);
         Assert.Equal(["as", "b", "t", "xy"], disks.Select(disk => disk.Name + string.Concat(disk.Snapshots.Select(one => one.Volume))));
     }
