@@ -26,6 +26,9 @@ sealed class VolumeGroupHost(
     /// <summary>Null where no host can be fenced.</summary>
     public IHostFence? Power { get; init; }
 
+    /// <inheritdoc cref="AliasLookup.ResolveAsync"/>
+    public Func<string, Task<string>> Resolve { get; init; } = Task.FromResult;
+
     /// <summary>Asks the node at an address; null where there is no network.</summary>
     public Func<string, DeviceViewRequest, Task<DeviceViewReply>>? AskHost { get; init; }
 
@@ -91,10 +94,12 @@ sealed class VolumeGroupHost(
 
     public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
 
-    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) => Chains.ActivateAsync(reference, readOnly, exclusive);
+    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
+        await Chains.ActivateAsync(await Resolve(reference), readOnly, exclusive);
 
     public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
     {
+        reference = await Resolve(reference);
         var view = await LunReader.ViewAsync(domain, reference);
         var volume = view.Find(reference);
         if (activator.Find(volume.Uuid) is null && volume.Tags.Slot is { } slot)

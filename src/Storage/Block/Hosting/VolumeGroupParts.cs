@@ -72,6 +72,7 @@ static class VolumeGroupParts
         {
             Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members),
             AskHost = (url, request) => viewers.At(url).AskAsync(request),
+            Resolve = new AliasLookup(domain, node.Leader, new(AliasLookup.Limit, node.Peers.Members, options.InsecureListen)).ResolveAsync,
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {
