@@ -49,7 +49,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
         try
         {
             return await TryRunAsync(new GuestWork.Snapshot(Snapshot, "off") { Disks = [disk] }) ? null
-                : "No watched guest runs on it: deactivate it, or run 'spm guest watch' on its host.";
+                : "No watched guest runs on it: deactivate it.";
         }
         catch (Refusal refused)
         {

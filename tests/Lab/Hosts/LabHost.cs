@@ -124,6 +124,12 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
     /// <summary>Its path to a LUN: reads and writes fail, or hang, until it is whole again.</summary>
     public Task SetPathAsync(LabLun lun, LabPathState state) => LabPath.SetAsync(_monitor, lun, state);
 
+    public Task EnlargeAsync(LabLun lun, long bytes) => ExecuteAsync("block_resize", json =>
+    {
+        json.WriteString("node-name", lun.Name);
+        json.WriteNumber("size", bytes);
+    });
+
     /// <summary>Gone at once, with whatever was in its memory.</summary>
     public async Task PowerOffAsync()
     {

@@ -21,7 +21,8 @@ internal static class LabPath
             {"driver":"blkdebug","node-name":"{{lun.Name}}-dead","image":{"driver":"null-co","size":{{new FileInfo(lun.File).Length}}},
              "inject-error":[{"event":"none","iotype":"read","errno":5},{"event":"none","iotype":"write","errno":5}]}
             """,
-        "-device", $"scsi-hd,drive={lun.Name},id={lun.Name}-disk,serial={lun.Name},share-rw=on,dpofua=on,logical_block_size={lun.SectorSize},physical_block_size={lun.SectorSize},rerror=report,werror=report",
+        "-device", $"scsi-hd,drive={lun.Name},id={lun.Name}-disk,serial={lun.Name},wwn={lun.Wwn},share-rw=on,dpofua=on,"
+            + $"logical_block_size={lun.SectorSize},physical_block_size={lun.SectorSize},rerror=report,werror=report",
     ];
 
     public static async Task SetAsync(QmpSession monitor, LabLun lun, LabPathState state)

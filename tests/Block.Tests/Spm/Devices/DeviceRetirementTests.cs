@@ -1,11 +1,14 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.DataPath;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.LvmMetadata.Edit;
+using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm.Recovery;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.Tests.Doubles.Activation;
+using OvirtSpm.VolumeOps.Devices;
 using static OvirtSpm.Block.Tests.Spm.Devices.ThreeLuns;
 
 namespace OvirtSpm.Block.Tests.Spm.Devices;
@@ -29,6 +32,41 @@ public sealed class DeviceRetirementTests
             var described = (await PoolDomain.OpenAsync(next.Luns[0])).Description.PhysicalVolumes;
             Assert.Equal([("a", 0), ("c", described[0].ExtentCount)], described.Select(entry => (entry.Guid, entry.MapOffset)));
         }
+    }
+
+    [Fact]
+    public async Task A_segment_is_split_over_the_free_extents_that_there_are()
+    {
+        var pool = await LeadAsync();
+        await pool.Term.Term.CommitAsync("fill", "", draft => draft.Give(
+            "filler", LvmUuid.FromRandomBytes(new byte[LvmUuid.Length]),
+            [.. draft.FreeRunsFrom(0, 0).Select(run => run with { Length = run.Length - 1 }).Where(run => run.PvIndex != 1)],
+            [], DateTimeOffset.UnixEpoch, "h"));
+
+        Assert.Equal(Extent, (await pool.Pool.AskAsync(new DrainDeviceRequest("b"))).MovedBytes);
+        await RetireAsync(pool);
+
+        await pool.Term.Term.CommitAsync("empty", "", draft => draft.Remove("filler"));
+        await (await pool.SuccessorAsync()).VerifyAsync();
+    }
+
+    [Fact]
+    public async Task R44_a_read_that_overlaps_a_relocation_is_repeated()
+    {
+        var (pool, slow, read) = (await LeadAsync(), new TaskCompletionSource(), new byte[512]);
+        var (old, fresh) = (pool.Luns[1], pool.Luns[2]);
+        fresh.Poke(Gib, [7]);
+        old.Reads = slow.Task;
+        var export = new VolumeExport(
+            new VolumeExportOptions("disk", Extent) { ReadOnly = true }, new SegmentTable([new(old.Data, Gib, Extent)], 1, 1), 512,
+            new GrowthCallback((_, _) => Task.FromResult(GrowthAnswer.Later)), TimeProvider.System);
+        var reading = export.ReadAsync(0, read, CancellationToken.None);
+
+        Assert.True(await ((ILiveVolume)export).RelocateAsync(new SegmentTable([new(fresh.Data, Gib, Extent)], 1, 2)));
+        slow.SetResult();
+
+        await reading;
+        Assert.Equal(7, read[0]);
     }
 
     [Fact]
