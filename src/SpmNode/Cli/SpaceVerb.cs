@@ -83,7 +83,7 @@ static class SpaceVerb
         : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
 
     /// <summary>An SPM of an earlier release ignores newer rules, and refuses a request that has nothing else as empty.</summary>
-    static async Task<SpaceReply> ChangeAsync(IStoragePool pool, SpaceRequest request)
+    internal static async Task<SpaceReply> ChangeAsync(IStoragePool pool, SpaceRequest request)
     {
         try
         {

@@ -55,8 +55,24 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
             await using var target = TokenClient.OfUser(to);
             var (spm, id) = (DomainTransfer.SpmOf(await source.StatusAsync()), new RequestIds(0, Guid.NewGuid()).Next());
             var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
-            return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
+            try
+            {
+                return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
+            }
+            catch (Refusal refused) when (DomainRoute.Current is not null
+                && refused.Code is RefusalCode.Conflict or RefusalCode.Unavailable)
+            {
+                throw await OlderSpmAsync() is not { } older ? refused : new Refusal(refused.Code,
+                    $"{refused.Message} The SPM '{older}' runs an earlier release, which cannot copy templates between domains.");
+            }
         });
+
+    /// <summary>Such an SPM reports no state for its domain.</summary>
+    async Task<string?> OlderSpmAsync() => (await DomainQuery.AskAsync([new DomainNode("", from), new DomainNode("", to)], async node =>
+        {
+            await using var spm = await TokenClient.OfUser(node.Address).OnAsync((await node.StatusAsync()).LeaderName);
+            return await spm.StatusAsync();
+        })).Select(answer => answer.Value).FirstOrDefault(status => status is { Space.State: null })?.Name;
 
     /// <summary>A live move needs the target domain's node on the guest's host, which need not be this one.</summary>
     async Task<string> TargetAtGuestAsync(string volume)

@@ -31,12 +31,12 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
             return await invoke(command);
         }
         var (host, given, target) = (HostDomains.Read(), command.Value("--domain"), command.Value("--to-domain"));
-        var isName = given is not null && (!command.Takes("--lun") || IsName(given));
+        var isName = given is not null && (!command.Takes("--lun") || IsName(given, host));
         if (command.Has("--domain") && !isName)
         {
             return await invoke(ServedBy(command, host) is { } running ? command.At(new(running.Name, running.Url, running)) : command);
         }
-        if (await DiscoverAsync(command, host, isNamed: isName || IsName(target)) is not { } route
+        if (await DiscoverAsync(command, host, isNamed: isName || IsName(target, host)) is not { } route
             || isName && !host.HasGateway && route.All is [{ Local: not null }] && route.Find(given!) is null)
         {
             return isName && !command.Takes("--lun")
@@ -54,12 +54,13 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
         }
         (command, route) = await new DomainChoice(command, route).MakeAsync();
         DomainRoute.Current = route;
-        command = IsName(target) ? command.With("--to-domain", null).With("--to-url", route.Get(target!).Url) : command;
+        command = IsName(target, host) ? command.With("--to-domain", null).With("--to-url", route.Get(target!).Url) : command;
         return await invoke(command.At(route.Chosen!));
     }
 
-    /// <summary>A path that exists stays a path.</summary>
-    static bool IsName(string? given) => given is not null && HostDomains.IsName(HostDomains.Normalize(given)) && !Path.Exists(given);
+    /// <summary>A path that exists stays a path, unless it leads to the domain of that name.</summary>
+    static bool IsName(string? given, HostDomains host) => given is not null && HostDomains.IsName(HostDomains.Normalize(given))
+        && (host.HasGateway && host.Find(given) is { } domain && IsAt(domain, given) || !Path.Exists(given));
 
     static bool IsOffline(TypedCommand command) =>
         !command.Takes("--url") || command.Has("--io-timeout") || command.Has("--watchdog-timeout");
@@ -77,6 +78,12 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
     {
         if (command.Url is not { } url || isNamed && url.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal))
         {
+            if (host.HasGateway && !Environment.IsPrivilegedProcess && !IsOffline(command) && !host.All.Any(domain => domain.IsRunning)
+                && host.Home.SharedAddress is { } gateway)
+            {
+                // This user may not open the nodes' sockets, but may have a token.
+                return await DomainRoute.AtAsync(gateway.Url);
+            }
             return host.HasGateway || isNamed && host.All is not [] ? DomainRoute.Of(host) : null;
         }
         var namesNode = new Uri(url).AbsolutePath != "/";

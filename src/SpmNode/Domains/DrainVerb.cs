@@ -37,10 +37,8 @@ sealed class DrainVerb(DomainNode source, long bytesPerSecond, bool asJson, Canc
             (Domain: target, Volumes: await AskAsync(target.Node, new ListVolumesRequest()))));
         var volumes = await AskAsync(source, new ListVolumesRequest());
         var steps = DrainPlan.Make(volumes, targets.Select(one => (one.Domain, one.Volumes.Select(volume => volume.Volume).ToHashSet())));
-        if ((await AskAsync(source, new SpaceRequest(State: "closed"))).State != "closed")
-        {
-            throw Refusal.Conflict($"the SPM of domain '{source.Name}' runs an earlier release. Upgrade it; nothing was changed.");
-        }
+        await using var node = TokenClient.OfUser(source.Url);
+        await SpaceVerb.ChangeAsync(node, new SpaceRequest(State: "closed"));
         // An interrupted move may have removed a disk here before its copy became usable.
         var unfinished = targets.SelectMany(one => one.Volumes.Where(copy => copy is { State: "arriving", Role: "leaf" }
             && volumes.All(volume => volume.Volume != copy.Volume)).Select(copy => new DrainStep(copy, one.Domain.Node)));

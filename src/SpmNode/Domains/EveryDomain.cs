@@ -26,13 +26,14 @@ static class EveryDomain
                 Print(command, await DomainQuery.AskAsync(route.All, (domain, _) => RunAsync(domain), Timeout.InfiniteTimeSpan)),
             "host maintenance" or "host prefer" or "host confirm-dead" or "host forget" or "host rekey" or "libvirt setup" =>
                 Print(command, await InTurnAsync(route, RunAsync)),
-            "volume backup" when command.Has("--all") => Print(command, await InTurnAsync(route, RunAsync)),
+            "volume backup" when command.Has("--all") => Print(command, await InTurnAsync(route, RunAsync, includesLocal: true)),
             _ => null,
         };
     }
 
-    /// <summary>For the shared domains that respond. One after the other, because a command may prompt.</summary>
-    static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(DomainRoute route, Func<DomainNode, Task<Result>> run)
+    /// <summary>For the domains that respond. One after the other, because a command may prompt.</summary>
+    static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(
+        DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal = false)
     {
         List<Answer<DomainNode, Result>> results = [];
         foreach (var (domain, found, failure) in await Placement.SurveyAsync(route.All))
@@ -41,7 +42,7 @@ static class EveryDomain
             {
                 results.Add(new(domain, null, failure));
             }
-            else if (found.IsShared)
+            else if (found.IsShared || includesLocal)
             {
                 await Console.Error.WriteLineAsync($"spm: domain '{domain.Name}':");
                 results.AddRange(await DomainQuery.AskAsync([domain], (one, _) => run(one), Timeout.InfiniteTimeSpan));

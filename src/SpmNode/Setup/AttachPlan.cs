@@ -29,7 +29,8 @@ sealed class AttachPlan(
     public string File => HostDomains.FileOf(choice.Name);
 
     /// <summary>The command for the other hosts; null for local storage.</summary>
-    public string? Next => LocalDomain.Is(kind.Name) ? null : $"spm domain attach {choice.Name} --domain {options.Lun}";
+    public string? Next => LocalDomain.Is(kind.Name) ? null
+        : $"spm domain attach {choice.Name} --domain {options.Lun}{(choice.Port is { } port ? $" --port {port}" : "")}";
 
     public IReadOnlyList<string[]> Rows =>
     [

@@ -40,7 +40,8 @@ public sealed class LibvirtDomainsTests
 
         // The guest needs nothing of its former domain: not for a merge, a migration, or a start from either host's definition.
         await Task.WhenAll(a.KillAsync("node"), b.KillAsync("node"));
-        await b.DoAsync($"spm snapshot delete db one --domain next; {pool.Migrate(a)}");
+        // Over NBD a definition lists the chain, which the merge changes.
+        await b.DoAsync($"spm snapshot delete db one --domain next; {pool.Migrate(a, second == "block" ? "--persistent" : "")}");
         await pool.WritesOnAsync(a);
         foreach (var (stopping, starting) in new[] { (a, b), (b, a) })
         {
