@@ -12,18 +12,24 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     const int Rounds = 7;
 
     /// <summary>Starting compiles; that is over by then, and its memory is given back.</summary>
-    static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
 
     readonly List<PoolFigure> figures = [];
 
-    public static async Task<IReadOnlyList<PoolFigure>> RunAsync(int volumes, int hosts, Action<string> progress, CancellationToken stop)
+    public static async Task<IReadOnlyList<PoolFigure>> RunAsync(
+        int volumes, int hosts, int domains, Action<string> progress, CancellationToken stop)
     {
         Leftovers.Remove(progress);
         using var run = RunDirectory.Create(null, 2L << 30);
         using var children = new ChildProcesses(run);
         var bench = new PoolBench(run, children, progress, stop);
-        await bench.VolumesAsync(volumes);
-        await bench.HostsAsync(hosts);
+        await (volumes > 0 ? bench.VolumesAsync(volumes) : Task.CompletedTask);
+        await (hosts > 0 ? bench.HostsAsync(hosts) : Task.CompletedTask);
+        if (domains > 0)
+        {
+            progress($"{domains} domains");
+            bench.figures.AddRange(await new DomainsBench(run, children, stop).RunAsync(domains));
+        }
         return bench.figures;
     }
 

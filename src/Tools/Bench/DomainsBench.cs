@@ -1,0 +1,101 @@
+using System.Diagnostics;
+using System.Text.Json;
+using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.LvmMetadata.Edit;
+using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.Node.Offline;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Offline;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Tools.Bench;
+
+/// <summary>A host with many well-filled domains on LUNs, beside an empty one.</summary>
+sealed class DomainsBench(RunDirectory run, ChildProcesses children, CancellationToken stop)
+{
+    /// <summary>Twelve domains then have 20,000.</summary>
+    const int VolumesEach = 1667;
+
+    const int ListRounds = 7, ActivationRounds = 301;
+
+    public async Task<IReadOnlyList<PoolFigure>> RunAsync(int count)
+    {
+        var settings = Directory.CreateDirectory(run.At("etc/domains"));
+        var names = Enumerable.Range(1, count).Select(number => $"d{number}").Prepend("empty").ToList();
+        var luns = await Task.WhenAll(names.Select(name => CreateAsync(name, name == "empty" ? 0 : VolumesEach)));
+        var nodes = await Task.WhenAll(names.Zip(luns, (name, lun) => BenchDomain.LeadAsync(run, children, lun, name, stop)));
+        foreach (var (name, lun) in names.Zip(luns).Skip(1))
+        {
+            await File.WriteAllTextAsync($"{settings}/{name}.json", JsonSerializer.Serialize(new { lun, state = run.At(name) }), stop);
+        }
+        await Task.Delay(PoolBench.Rest, stop);
+        var pool = $"{count} domains, {count * VolumesEach} volumes";
+        List<double> lists = [];
+        while (lists.Count < ListRounds)
+        {
+            lists.Add(await TimeAsync(() => ListAsync(settings.Parent!.FullName, count * VolumesEach)));
+        }
+        var activations = await ActivateAsync(nodes[..2]);
+        Array.ForEach(nodes, node => node.Process.Kill());
+        return
+        [
+            new(pool, "spm volume list, the first time", Math.Round(lists[0]), "ms"),
+            new(pool, "spm volume list", Math.Round(Percentile.Of(lists, 0.5)!.Value), "ms"),
+            new(pool, "one activation", activations[1], "ms"), new("an empty domain", "one activation", activations[0], "ms"),
+        ];
+    }
+
+    static async Task<double> TimeAsync(Func<Task> work)
+    {
+        var began = Stopwatch.GetTimestamp();
+        await work();
+        return Stopwatch.GetElapsedTime(began).TotalMilliseconds;
+    }
+
+    async Task ListAsync(string settings, int volumes)
+    {
+        var listed = await children.RunAsync(NodeProcess.ProgramPath, ["volume", "list"], TimeSpan.FromMinutes(2), stop,
+            new Dictionary<string, string> { ["SPM_CONFIG_DIR"] = settings, ["SPM_URL"] = "", ["SPM_DOMAIN_TIMEOUT"] = "60" });
+        if (listed.ExitCode != 0 || listed.Output.AsSpan().Count(" ready ") != volumes)
+        {
+            throw Refusal.Unavailable($"'spm volume list' did not list {volumes} volumes: {listed.Excerpt}");
+        }
+    }
+
+    /// <summary>The nodes take turns, so that both meet the same load.</summary>
+    async Task<double[]> ActivateAsync(NodeProcess[] nodes)
+    {
+        var times = Array.ConvertAll(nodes, _ => new List<double>());
+        await Task.WhenAll(nodes.Select(node => node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, "cow", "db"), stop)));
+        while (times[0].Count < ActivationRounds)
+        {
+            foreach (var (node, own) in nodes.Zip(times))
+            {
+                own.Add(await TimeAsync(() => node.Api.ActivateAsync("db", readOnly: false, stop)));
+                await node.Api.DeactivateAsync("db", stop);
+            }
+        }
+        return Array.ConvertAll(times, own => Math.Round(Percentile.Of(own, 0.5)!.Value, 2));
+    }
+
+    /// <summary>The raw volumes are committed at once, and get no leases: one by one, they would take a quarter of an hour.</summary>
+    async Task<string> CreateAsync(string name, int volumes)
+    {
+        var path = await BenchDomain.CreateAsync(run, children, $"{name}.lun", 400L << 30, BenchDomain.UsualTimeout, stop);
+        using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(path, readOnly: false));
+        var (draft, slots, now) = (new VolumeGroupDraft(domain.Group), new SlotStore(domain.Slots, domain.Uuid), DateTimeOffset.UtcNow);
+        for (var slot = 1; slot <= volumes; slot++)
+        {
+            var volume = new VolumeSpec(Guid.NewGuid(), Guid.NewGuid(), VolumeFormat.Raw, domain.Group.ExtentSizeBytes, $"vm{slot}", true);
+            var id = LvmUuid.FromRandomBytes(RandomIdentity.Bytes(ThisHost.Choice, LvmUuid.Length));
+            draft.CreateLinear(volume.Name, id, 1, VolumeTags.Finished(volume.Image, Guid.Empty, slot).ToTags(), now, "bench");
+            await slots.WriteAsync(slot, volume.Uuid, volume.Slot(domain.Uuid, now));
+        }
+        var filled = draft.Build(domain.Group.Seqno + 1, domain.Group.Epoch ?? 0, now, "bench", "bench");
+        await OfflineRestore.RunAsync(domain.Lun, CommandPorts.Offline(), filled, wait: false, stop);
+        return path;
+    }
+}
