@@ -156,7 +156,8 @@ prepare_jobs() {
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
         among "${job#*.}" Interop Lab Local.Tests SanlockInterop && starting+=("${job#*.}")
-        [[ $explicit == off || $job == sim.* ]] || needed+=(fio gcc kernel sqlite3 systemctl mkfs.btrfs fence_ipmilan ipmitool ipmi_sim)
+        [[ $explicit == off || $job == sim.* ]] ||
+            needed+=(fio gcc kernel sanlock sqlite3 systemctl mkfs.btrfs fence_ipmilan ipmitool ipmi_sim)
     done
     precompile "${starting[@]}" &
     compiling=$!

@@ -13,20 +13,9 @@ public class PackageUnitTests
     [Fact(Explicit = true)]
     public async Task Every_kind_of_storage_works_under_the_units_of_the_package()
     {
-        Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");
         await using var run = LabRun.Create();
-        var package = Environment.GetEnvironmentVariable("SPM_PACKAGE")
-            ?? await RunAsync(Clone.At("spm"), "package", "--output", run.At("package"));
         string[] disks = ["lun", "directory", "thin", "btrfs"];
-        var host = await LabSystemd.BootAsync(await run.BootAsync(1, [.. disks.Select(name => run.CreateLun(name, 12L << 30))]));
-        // Under emulation it takes minutes to decompress the package, and to read the database of the borrowed root.
-        await RunAsync("dpkg-deb", "--raw-extract", package, run.At("files"));
-        await RunAsync("dpkg-deb", "--root-owner-group", "-Znone", "--build", run.At("files"), $"{host.Share}/spm.deb");
-        await host.DoAsync($"""
-            mount -t tmpfs dpkg /var/lib/dpkg
-            mkdir /var/lib/dpkg/updates /var/lib/dpkg/info
-            dpkg -i --force-depends {host.Share}/spm.deb
-            """);
+        var (_, host) = await InstallAsync(run, [.. disks.Select(name => run.CreateLun(name, 12L << 30))]);
         await LunAsync(host);
         await DirectoryAsync(host);
         await ThinAsync(host);
@@ -36,6 +25,24 @@ public class PackageUnitTests
             dpkg --purge ovirt-spm
             [ -z "$(systemctl list-units --no-legend --state=active 'spm-*.service')" ]
             """);
+    }
+
+    internal static async Task<(LabHost Machine, LabSystemd Host)> InstallAsync(LabRun run, LabLun[] luns)
+    {
+        Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");
+        var package = Environment.GetEnvironmentVariable("SPM_PACKAGE")
+            ?? await RunAsync(Clone.At("spm"), "package", "--output", run.At("package"));
+        var machine = await run.BootAsync(1, luns);
+        var host = await LabSystemd.BootAsync(machine);
+        // Under emulation it takes minutes to decompress the package, and to read the database of the borrowed root.
+        await RunAsync("dpkg-deb", "--raw-extract", package, run.At("files"));
+        await RunAsync("dpkg-deb", "--root-owner-group", "-Znone", "--build", run.At("files"), $"{host.Share}/spm.deb");
+        await host.DoAsync($"""
+            mount -t tmpfs dpkg /var/lib/dpkg
+            mkdir /var/lib/dpkg/updates /var/lib/dpkg/info
+            dpkg -i --force-depends {host.Share}/spm.deb
+            """);
+        return (machine, host);
     }
 
     /// <summary>A stand-in for libvirt-guests needs the node until it has stopped, and systemd stops both.</summary>
@@ -109,7 +116,7 @@ public class PackageUnitTests
         """, Patience);
 
     /// <summary>Runs a program on this machine, and returns what it printed.</summary>
-    static async Task<string> RunAsync(string program, params string[] arguments)
+    internal static async Task<string> RunAsync(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
         var output = await process.StandardOutput.ReadToEndAsync();

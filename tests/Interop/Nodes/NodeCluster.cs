@@ -103,7 +103,9 @@ sealed class NodeCluster : IAsyncDisposable
     /// <param name="port">Of its API; 0 lets the kernel choose.</param>
     public async Task<TestNode> StartAtAsync(int port, int hostId, string[] more)
     {
-        var process = await Children.StartAsync($"host{hostId}", CliSpm.Program, [.. Arguments(hostId, port: port), .. more]);
+        var process = await (TestGateway.IsWanted
+            ? TestGateway.StartNodeAsync(this, hostId, more)
+            : Children.StartAsync($"host{hostId}", CliSpm.Program, [.. Arguments(hostId, port: port), .. more]));
         var node = new TestNode(this, hostId, process, more);
         lock (nodes)
         {
