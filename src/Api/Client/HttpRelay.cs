@@ -33,7 +33,8 @@ static class HttpRelay
     {
         var answer = context.Response;
         answer.StatusCode = (int)response.StatusCode;
-        foreach (var (name, values) in response.Headers.Concat(response.Content.Headers).Where(header => !ofConnection.Contains(header.Key)))
+        var headers = response.Headers.Concat(response.Content.Headers);
+        foreach (var (name, values) in headers.Where(header => !ofConnection.Contains(header.Key)))
         {
             answer.Headers[name] = values.ToArray();
         }

@@ -10,7 +10,8 @@ static class PoolPicture
         var looks = answers.Where(answer => answer.Value.Look is not null).Select(answer => answer.Value.Look!).OrderBy(look => look.Status.HostId).ToList();
         var leader = looks.Find(look => look.Status.Role == HostLook.Leading);
         rows.Put("node", new NodeRow(
-            own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own), own.FailoverBoundSeconds,
+            own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own),
+            own.FailoverBoundSeconds,
             own.Kind));
         rows.Put("warnings", WarningsOf(looks, troubles));
         rows.Put("hosts", hosts.Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));

@@ -15,7 +15,8 @@ static class MoveVerb
         Description = "a node of the source pool; defaults to SPM_URL, then to this host's node",
     };
     static readonly Option<string> toUrl = new("--to-url") { Description = "a node of the destination pool; the same node by default" };
-    static readonly Option<string> lun = new("--lun", "--domain") { Description = "the source domain: its name or, without nodes, its path" };
+    static readonly Option<string> lun =
+        new("--lun", "--domain") { Description = "the source domain: its name or, without nodes, its path" };
     static readonly Option<string> toLun = new("--to-lun", "--to-domain")
     {
         Description = "the destination domain: its name or, without nodes, its path",

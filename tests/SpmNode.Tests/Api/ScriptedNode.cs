@@ -130,7 +130,8 @@ sealed class ScriptedNode : INodeService
         ListGrantsRequest => new AccessReply("p", [new(1, "a", "viewer", default, null, null, "p")]),
         AddGrantRequest asked => new GrantReply(1, asked.Name, asked.Role, default, asked.Ends, asked.By, "p"),
         RemoveGrantRequest asked => new GrantReply(1, asked.Name, "viewer", default, null, null, null),
-        ListSnapshotsRequest asked => new SnapshotsReply(asked.Volume, null, Writer, [new("monday", Volume.Volume, default, 1, 2, "ready")]),
+        ListSnapshotsRequest asked =>
+            new SnapshotsReply(asked.Volume, null, Writer, [new("monday", Volume.Volume, default, 1, 2, "ready")]),
         LiveStep asked => new LiveStepReply(asked.Task),
         AuthorityRequest => Trusted,
         RebuildLeasesRequest => new RebuildLeasesReply(["a"], []),
