@@ -45,6 +45,9 @@ sealed class CellImager(IExtentSpace space) : IVolumeImager, IImageTool
         }
     }
 
+    public Task PullAsync(IReadOnlyList<ImageLayer> chain, GrowLayer grow, Func<bool> mayWrite, IProgress<double> progress) =>
+        CopyAsync(chain, chain[0], grow, mayWrite, progress, CancellationToken.None);
+
     public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
         var cells = new byte[Count];
