@@ -109,7 +109,7 @@ public sealed class PoolHooksTests
         [
             typeof(ExtendVolumeRequest), typeof(MeasureVolumeRequest), typeof(AddDeviceRequest), typeof(SpaceRequest), typeof(GuardRequest), typeof(CreateLeaseRequest),
             typeof(RebuildLeasesRequest), typeof(AddGrantRequest), typeof(RemoveGrantRequest), typeof(ArrivalRequest),
-            typeof(ReplicaRequest),
+            typeof(ReplicaRequest), typeof(RefreshVolumeRequest),
             typeof(FenceHostRequest), typeof(ForgetHostRequest), typeof(TrimRequest),
             typeof(ResizeDevicesRequest), typeof(DrainDeviceRequest), typeof(RemoveDeviceRequest), typeof(DeviceViewRequest),
             // The guest's node tells of the whole task.
