@@ -24,8 +24,9 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
     public async Task<IReadOnlyList<PoolFigure>> RunAsync(int count)
     {
         var settings = Directory.CreateDirectory(run.At("etc/domains"));
-        var names = Enumerable.Range(1, count).Select(number => $"d{number}").Prepend("empty").ToList();
-        var luns = await Task.WhenAll(names.Select(name => CreateAsync(name, name == "empty" ? 0 : VolumesEach)));
+        // The names are short because they are part of socket paths. The first domain is the empty one.
+        var names = Enumerable.Range(0, count + 1).Select(number => $"d{number}").ToList();
+        var luns = await Task.WhenAll(names.Select(name => CreateAsync(name, name == names[0] ? 0 : VolumesEach)));
         var nodes = await Task.WhenAll(names.Zip(luns, (name, lun) => BenchDomain.LeadAsync(run, children, lun, name, stop)));
         foreach (var (name, lun) in names.Zip(luns).Skip(1))
         {
