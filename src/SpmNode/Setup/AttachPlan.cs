@@ -50,9 +50,10 @@ sealed class AttachPlan(
         Check(choice, host);
         var options = NodeSettings.ReadFile(choice.Config is { } own ? Path.GetFullPath(own) : host.Home.File);
         var address = choice.Location is { } given ? new DomainAddress(given, choice.SectorSize, choice.Devices) : options.Domain();
-        var attached = (await DomainQuery.AskAsync(host.All, (domain, _) => DescribeAsync(domain), StorageTimeout))
-            .Select(answer => (answer.Domain, Reply: answer.Value)).ToList();
-        var home = attached[0].Reply ?? throw Refusal.Unavailable($"domain '{host.Home.Name}' cannot be read. See 'spm doctor'.");
+        var answers = await DomainQuery.AskAsync(host.All, (domain, _) => DescribeAsync(domain), StorageTimeout);
+        var attached = answers.Select(answer => (answer.Domain, Reply: answer.Value)).ToList();
+        var home = answers[0].Value
+            ?? throw Refusal.Unavailable($"domain '{host.Home.Name}' cannot be read: {answers[0].Failure?.Message}");
         var found = choice.Creates ? null : await ReadAsync(address);
         RefuseTwin(found, attached);
         SetupPlan.RefuseExisting(choice.Creates ? address.Given : null, "Omit --create to attach it");
