@@ -70,7 +70,8 @@ public class TemplateTests(BtrfsDisk disk)
         await pool.Pool.AskAsync(new FetchTemplateRequest("deb"));
         var about = typeof(IPoolRequest).Assembly.GetTypes().Where(type => type.IsAssignableTo(typeof(IPoolRequest)) && type is { IsAbstract: false, IsInterface: false }).ToList();
         var refused = 0;
-        foreach (var type in about.Where(type => type.GetProperty("Volume")?.PropertyType == typeof(string) && type != typeof(CreateVolumeRequest) && type != typeof(ArrivalRequest)))
+        foreach (var type in about.Where(type => type.GetProperty("Volume")?.PropertyType == typeof(string)
+            && type != typeof(CreateVolumeRequest) && !type.IsAssignableTo(typeof(ArrivalRequest))))
         {
             var request = (IPoolRequest)Make(type);
             if (TemplateRule.Allows(request))

@@ -157,6 +157,7 @@ sealed class LocalStoragePool : IWorkingPool
         CreateVolumeRequest => null,
         ITaskRequest asked => asked.Volume,
         ExtendVolumeRequest asked => asked.Volume,
+        RefreshVolumeRequest asked => asked.Volume,
         _ => null,
     };
 
