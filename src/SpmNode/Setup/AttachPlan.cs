@@ -22,7 +22,7 @@ sealed class AttachPlan(
     AttachChoice choice, HostDomains host, IStorageKind kind, HostPreparation preparation, NodeOptions options, NewDomain? wanted,
     WatchdogSharing watchdog)
 {
-    static readonly TimeSpan StorageTimeout = TimeSpan.FromSeconds(30);
+    static TimeSpan StorageTimeout => TimeSpan.FromSeconds(Math.Max(30, DomainQuery.Timeout.TotalSeconds));
 
     readonly HostServices services = new();
 
