@@ -145,7 +145,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
     async Task WorkAcrossAsync()
     {
         await b.DoAsync($"""
-            cd {folder}; head -c 5M /dev/urandom >image
+            head -c 5M /dev/urandom >{folder}/image
             {Remote} volume import {folder}/image --format raw --alias debian --domain main
             spm volume template debian
             spm volume create web --parent debian
