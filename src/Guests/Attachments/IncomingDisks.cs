@@ -34,10 +34,7 @@ sealed class IncomingDisks(AttachmentService disks)
             {
                 (asking, askedAt) = (disks.PhaseAsync(first), host.Clock.GetTimestamp());
             }
-            if (phase is MigrationPhase.Incoming or MigrationPhase.Arrived)
-            {
-                list.Update(incoming, one => one with { IsMigrating = true });
-            }
+            NoteMigration(incoming, phase);
             if (phase != MigrationPhase.Arrived
                 && !incoming.Exists(one => host.Find(one.Volume) is { HeldWrites: > 0 } or { ReadOnly: false }))
             {
@@ -57,6 +54,17 @@ sealed class IncomingDisks(AttachmentService disks)
 
     List<Attachment> Incoming(string guest) =>
         list.All.Where(one => one.Guest == guest && one is { State: AttachmentState.Incoming, HasEnded: false }).ToList();
+
+    /// <returns>Whether the phase shows that this QEMU is the destination of a migration.</returns>
+    bool NoteMigration(List<Attachment> incoming, MigrationPhase? phase)
+    {
+        if (phase is not (MigrationPhase.Incoming or MigrationPhase.Arrived))
+        {
+            return false;
+        }
+        list.Update(incoming, one => one with { IsMigrating = true });
+        return true;
+    }
 
     /// <summary>A node that has restarted serves them read-only.</summary>
     async Task StandByAsync(string guest)
@@ -86,6 +94,11 @@ sealed class IncomingDisks(AttachmentService disks)
             }
             catch (Refusal refused)
             {
+                // A short migration can complete, and its source exit, before the first poll. The loop then claims the disks again.
+                if (refused.Reason == OutgoingDisks.Stays && !first.IsMigrating && NoteMigration(incoming, await disks.PhaseAsync(first)))
+                {
+                    return;
+                }
                 if (refused.Reason != OutgoingDisks.Stays
                     && !(await disks.Peers.IsDownAsync(source) && await disks.Peers.WriterAsync(first.Volume) is null))
                 {

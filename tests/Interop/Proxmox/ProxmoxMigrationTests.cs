@@ -61,8 +61,6 @@ public sealed class ProxmoxMigrationTests
     {
         var uri = LivePool.FreeAddress();
         await BootAsync(guest, to, "-incoming", uri, "-S");
-        // Known limit: the node must poll the target once before the source exits, or the target loses its disks.
-        await Task.Delay(TimeSpan.FromSeconds(3));
         await from.CallAsync("qmp", "migrate-set-parameters", new Dictionary<string, long> { ["max-bandwidth"] = bytesPerSecond });
         await from.CallAsync("qmp", "migrate", new { uri });
     }
