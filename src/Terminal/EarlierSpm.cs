@@ -23,11 +23,17 @@ static class EarlierSpm
     /// <summary>For a command whose first step an earlier release would carry out, but not its second.</summary>
     public static async Task RefuseAsync(NodeClient node, string lacks)
     {
-        await using var spm = await TokenClient.OfUser(node.Address).OnAsync((await node.StatusAsync()).LeaderId?.ToString());
-        if ((await spm.StatusAsync()).Space is { State: null })
+        if (await FindAsync(node) is not null)
         {
             throw await RefusalAsync(node, lacks);
         }
+    }
+
+    /// <returns>The name of the node's SPM if that runs an earlier release, which reports no domain state; otherwise null.</returns>
+    public static async Task<string?> FindAsync(NodeClient node)
+    {
+        await using var spm = await TokenClient.OfUser(node.Address).OnAsync((await node.StatusAsync()).LeaderId?.ToString());
+        return await spm.StatusAsync() is { Space.State: null } status ? status.Name : null;
     }
 
     /// <param name="lacks">What its release lacks, such as "has no quick takeover".</param>

@@ -67,12 +67,9 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
             }
         });
 
-    /// <summary>Such an SPM reports no state for its domain.</summary>
-    async Task<string?> OlderSpmAsync() => (await DomainQuery.AskAsync([new DomainNode("", from), new DomainNode("", to)], async node =>
-        {
-            await using var spm = await TokenClient.OfUser(node.Address).OnAsync((await node.StatusAsync()).LeaderName);
-            return await spm.StatusAsync();
-        })).Select(answer => answer.Value).FirstOrDefault(status => status is { Space.State: null })?.Name;
+    async Task<string?> OlderSpmAsync() =>
+        (await DomainQuery.AskAsync([new DomainNode("", from), new DomainNode("", to)], EarlierSpm.FindAsync))
+            .Select(answer => answer.Value).FirstOrDefault(name => name is not null);
 
     /// <summary>A live move needs the target domain's node on the guest's host, which need not be this one.</summary>
     async Task<string> TargetAtGuestAsync(string volume)

@@ -14,7 +14,7 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
     public static Command WithDomainOption(Command command, string group = "")
     {
         var name = $"{group} {command.Name}".Trim();
-        bool Takes(string option) => command.Options.Any(one => one.Name == option || one.Aliases.Contains(option));
+        bool Takes(string option) => TypedCommand.OptionOf(command, option) is not null;
         if (Takes("--url") && !Takes("--domain") && !unrouted.Contains(name))
         {
             command.Add(new Option<string>("--domain") { Description = "the name of a domain, as in 'spm domain list'" });

@@ -49,8 +49,10 @@ sealed record TypedCommand(ParseResult Parsed, string[] Words)
     public TypedCommand At(DomainNode domain) => With("--domain", null).With("--url", domain.Url)
         .With("--config", Value("--config") ?? domain.Local?.File);
 
-    Option? Option(string name) =>
-        Parsed.CommandResult.Command.Options.FirstOrDefault(option => option.Name == name || option.Aliases.Contains(name));
+    public static Option? OptionOf(Command command, string name) =>
+        command.Options.FirstOrDefault(option => option.Name == name || option.Aliases.Contains(name));
+
+    Option? Option(string name) => OptionOf(Parsed.CommandResult.Command, name);
 
     OptionResult? Result(string name) => Option(name) is { } option ? Parsed.GetResult(option) : null;
 }
