@@ -44,7 +44,7 @@ static class HttpRelay
         }
         catch (Exception cut) when (cut is HttpRequestException or IOException)
         {
-            // A length was promised: whoever reads must not take what came for all of it.
+            // The client must not mistake a truncated response for a complete one.
             context.Abort();
         }
     }

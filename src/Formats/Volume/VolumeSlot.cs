@@ -75,8 +75,8 @@ public sealed record VolumeSlot
     /// <remarks>A method: a record prints its properties, and would never come to an end with this one.</remarks>
     public VolumeSlot Longest() => this with
     {
-        CapacityBytes = Math.Max(CapacityBytes, DomainLimits.DefaultDiskLimitBytes), Generation = MaximumGeneration, Legality = VolumeLegality.Illegal,
-        Role = VolumeRole.Internal, Sequence = uint.MaxValue,
+        CapacityBytes = Math.Max(CapacityBytes, DomainLimits.DefaultDiskLimitBytes), Generation = MaximumGeneration,
+        Legality = VolumeLegality.Illegal, Role = VolumeRole.Internal, Sequence = uint.MaxValue,
     };
 
     /// <summary>Writes the text and pads it with NUL.</summary>

@@ -58,7 +58,9 @@ static class BashCompletion
         {
             var words = Verb.WordsOf(option);
             var other = NameCompletion.TakesNames(verb.Command, option) ? $"_{Verb.Program}_names; return 0" : "return";
-            lines.Append($"        {string.Join(" | ", Verb.NamesOf(option).Select(name => Quoted($"{verb.Name} {name}")))}) {(words.Count > 0 ? $"words={Quoted(string.Join(' ', words))}" : other)} ;;\n");
+            var patterns = string.Join(" | ", Verb.NamesOf(option).Select(name => Quoted($"{verb.Name} {name}")));
+            var action = words.Count > 0 ? $"words={Quoted(string.Join(' ', words))}" : other;
+            lines.Append($"        {patterns}) {action} ;;\n");
         }
         return lines.ToString();
     }

@@ -42,7 +42,9 @@ static class ZshCompletion
         {
             var words = Verb.WordsOf(option);
             var other = NameCompletion.TakesNames(verb.Command, option) ? $"_{Verb.Program}_names" : "_files";
-            lines.Append($"    ({string.Join('|', Verb.NamesOf(option).Select(name => Quoted($"{verb.Name} {name}")))}) {(words.Count > 0 ? $"compadd -- {string.Join(' ', words)}" : other)}; return ;;\n");
+            var patterns = string.Join('|', Verb.NamesOf(option).Select(name => Quoted($"{verb.Name} {name}")));
+            var action = words.Count > 0 ? $"compadd -- {string.Join(' ', words)}" : other;
+            lines.Append($"    ({patterns}) {action}; return ;;\n");
         }
         return lines.ToString();
     }

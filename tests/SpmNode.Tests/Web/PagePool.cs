@@ -69,7 +69,9 @@ sealed class PagePool : IOtherHosts
     }
 
     public static GuestReply Guest(string name, VolumeReply volume, string state = "running", string disk = "quiet", string? why = null, bool isError = false) => new(
-        name, $"/run/{name}.qmp", state, [new(volume.Volume, disk, volume.AllocatedBytes, volume.AllocatedBytes * 7 / 10, null, 3, 41, null, [8, 12, 41])], why, isError, "auto_resume");
+        name, $"/run/{name}.qmp", state,
+        [new(volume.Volume, disk, volume.AllocatedBytes, volume.AllocatedBytes * 7 / 10, null, 3, 41, null, [8, 12, 41])],
+        why, isError, "auto_resume");
 
     /// <summary>Puts a snapshot of 1 GiB directly below a disk.</summary>
     public void Snapshot(string disk, string name)
