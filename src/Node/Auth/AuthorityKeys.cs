@@ -16,7 +16,7 @@ sealed class AuthorityKeys(IMembers members, Membership membership)
         {
             if (host.Id != membership.Identity.HostId && host.State == HostState.Live && membership.RecordOf(host.Id, host.Generation)?.Url is { Length: > 0 } url
                 && Uri.TryCreate(url, UriKind.Absolute, out var address) && members.SpeaksTls(address.IdnHost, address.Port)
-                && await AskAsync(new Uri(address, "/v1/authority/key"), stop) is { } key)
+                && await AskAsync(RequestTarget.At(url, "/v1/authority/key"), stop) is { } key)
             {
                 yield return key;
             }

@@ -190,6 +190,9 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
         await b.DoAsync("spm domain drain main --to-domain big");
         Assert.Equal(["big debian", "big huge", "big web", "big web@first", "fast copy", "small db", "small debian"], await ListAsync());
 
+        // Whichever host is the follower has to fetch the key through the other one's gateway.
+        await Task.WhenAll(new[] { a, b }.Select(host => NodeCluster.WaitAsync($"{host.Name} has the CA key of 'big'", async () =>
+            (await host.TypeAsync("ls /var/lib/spm/domains/big/identity/authority-*.key")).ExitCode == 0)));
         var former = Remote;
         token = await a.DoAsync("spm access add carol --role viewer --domain big");
         await a.RefusedAsync("spm domain detach main", "--home");
