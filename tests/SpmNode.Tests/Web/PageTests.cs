@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
@@ -200,7 +201,8 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
         await page.Keyboard.TypeAsync(typed);
         await page.Locator("#ask-yes").ClickAsync();
-        await Expect(page.GetByText(outcome)).ToBeVisibleAsync();
+        // A string ignores case, so "Resized" would match the adjacent buttons "Resize" and "Delete".
+        await Expect(page.GetByText(new Regex(Regex.Escape(outcome)))).ToBeVisibleAsync();
         await page.Keyboard.PressAsync("Escape");
     }
 
