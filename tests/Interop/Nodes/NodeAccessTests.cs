@@ -57,7 +57,9 @@ public sealed class NodeAccessTests
 
         var secrets = keys.Distinct().SelectMany(SecretSearch.FormsOf).Append(AccessToken.Parse(token)!.Secret).Append(Encoding.ASCII.GetBytes(token.Split('.')[3])).ToList();
         Assert.True(keys.Distinct().Count() >= 5, "three keys of hosts and two of authorities");
-        var files = Directory.EnumerateFiles(cluster.Run.Path, "*", SearchOption.AllDirectories).Where(file => !file.Contains("/identity/", StringComparison.Ordinal) && Path.GetFileName(file) is not ("lock" or "api.sock")).ToList();
+        var files = Directory.EnumerateFiles(cluster.Run.Path, "*", SearchOption.AllDirectories)
+            .Where(file => !file.Contains("/identity/", StringComparison.Ordinal))
+            .Where(file => Path.GetFileName(file) is not ("lock" or "api.sock" or "gateway.sock")).ToList();
         Assert.Contains(cluster.File, files);
         Assert.Contains(files, file => file.EndsWith(".log", StringComparison.Ordinal));
         foreach (var file in files)

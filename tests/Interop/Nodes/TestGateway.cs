@@ -21,7 +21,9 @@ static class TestGateway
             Directory.CreateDirectory($"{folder}/domains");
             using (var free = NodeHost.Listen("127.0.0.1:0"))
             {
-                var settings = new { cluster.Lun, State = cluster.StateOf(hostId), Listen = $"{free.LocalEndPoint}" };
+                // The gateway does not see the node's command line.
+                var loopback = more.SkipWhile(word => word != "--loopback").ElementAtOrDefault(1) ?? "owner";
+                var settings = new { cluster.Lun, State = cluster.StateOf(hostId), Listen = $"{free.LocalEndPoint}", Loopback = loopback };
                 await File.WriteAllTextAsync($"{folder}/node.json", JsonSerializer.Serialize(settings));
                 await File.WriteAllTextAsync($"{folder}/domains/down.json", JsonSerializer.Serialize(settings with { State = folder }));
             }
