@@ -85,6 +85,8 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
         var process = await (await run.NetworkAsync()).StartAsync(run, name, number, arguments);
         var agent = await LabAgent.ConnectAsync(agentSocket, share, process, stop);
         var monitor = await QmpSession.OpenAsync(await SocketAsync(qmpSocket, process, stop), QmpLimits.Default, TimeProvider.System, stop);
+        // QEMU reports each failed request of a cut path, and a session whose events are not read closes.
+        _ = Task.WhenAny(monitor.Events.ReadAllAsync().CountAsync().AsTask());
         var host = new LabHost(run, number, process, monitor, agent);
         try
         {
