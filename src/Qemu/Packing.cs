@@ -3,7 +3,7 @@ namespace OvirtSpm.Qemu;
 /// <summary>How an archive is packed, and what unpacks it.</summary>
 sealed record Packing(string Program, string Package)
 {
-    const int LongestMark = 6;
+    public const int LongestMark = 6;
 
     /// <summary>By its first bytes: gzip (RFC 1952), xz (its file format), zstd (RFC 8878).</summary>
     /// <returns>Null when it is not.</returns>

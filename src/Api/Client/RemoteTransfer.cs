@@ -1,5 +1,5 @@
-using System.Buffers;
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Api.Client;
 
@@ -10,7 +10,7 @@ delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<
 /// <param name="open">What a file reads as.</param>
 sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
 {
-    const int PieceBytes = 4 << 20, InFlight = 4;
+    const int PieceBytes = UploadSender.PieceBytes;
 
     readonly NodeClient asked = TokenClient.OfUser(url);
     readonly RequestIds ids = new(0, Guid.NewGuid());
@@ -19,16 +19,33 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     {
         await using var disk = await open(file, stop);
         var runs = await disk.RunsAsync(stop);
-        await using var spm = await LeaderAsync();
-        var transfer = await spm.BeginUploadAsync(new UploadRequest(file.VirtualSizeBytes, request));
-        return await InAsync(spm, transfer.Transfer, stop, async () =>
+        return await UploadAsync(new UploadRequest(file.VirtualSizeBytes, request), progress, stop, async sender =>
         {
-            await SendAsync(spm, transfer.Transfer, (at, into) => disk.ReadAsync(at, into, CancellationToken.None),
-                runs, file.VirtualSizeBytes, progress, stop);
+            await sender.SendMissingAsync(runs, (at, into) => disk.ReadAsync(at, into, CancellationToken.None));
+            await sender.CompleteAsync();
             file.RequireUnchanged();
-            return await spm.FinishTransferAsync(transfer.Transfer);
         });
     }
+
+    /// <param name="whole">The same image, once it is complete and has passed every check. If that fails, the upload is cancelled.</param>
+    public Task<VolumeReply> ImportAsync(
+        CreateVolumeRequest request, ArrivingImage image, Task<ImageSource> whole, IProgress<double> progress, CancellationToken stop) =>
+        UploadAsync(new UploadRequest(image.VirtualSizeBytes, request), progress, stop, async sender =>
+        {
+            await SendArrivingAsync(sender, image, whole);
+            var file = await whole;
+            if (file.VirtualSizeBytes != image.VirtualSizeBytes)
+            {
+                throw Refusal.Damaged($"{file.Name} has {file.VirtualSizeBytes} bytes, but states {image.VirtualSizeBytes}. Get it again.");
+            }
+            // Only QEMU decodes compressed clusters.
+            await using var disk = sender.HasSentAll ? null : await open(file, stop);
+            if (disk is not null)
+            {
+                await sender.SendMissingAsync(await disk.RunsAsync(stop), (at, into) => disk.ReadAsync(at, into, CancellationToken.None));
+            }
+            await sender.CompleteAsync();
+        });
 
     public async Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
     {
@@ -93,9 +110,11 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             {
                 // R24: a repeated request finds its upload complete.
                 var extents = upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer);
-                await SendAsync(
-                    there, upload.Transfer, async (at, into) => (await here.GetAsync(download.Transfer, at, into.Length)).CopyTo(into),
-                    extents.Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero)), download.SizeBytes, progress, stop);
+                await using var sender = new UploadSender(there, upload.Transfer, download.SizeBytes, progress, stop);
+                await sender.SendMissingAsync(
+                    extents.Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero)),
+                    async (at, into) => (await here.GetAsync(download.Transfer, at, into.Length)).CopyTo(into));
+                await sender.CompleteAsync();
                 await here.FinishTransferAsync(download.Transfer);
                 return await there.FinishTransferAsync(upload.Transfer);
             });
@@ -104,41 +123,37 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
 
     public ValueTask DisposeAsync() => asked.DisposeAsync();
 
-    /// <summary>Several pieces are in flight, so that reading, the network and the SPM's writes overlap.</summary>
-    static async Task SendAsync(
-        NodeClient spm, string transfer, Func<long, Memory<byte>, Task> read, IEnumerable<DiskRun> runs, long sizeBytes,
-        IProgress<double> progress, CancellationToken stop)
+    /// <param name="send">Returns when the SPM has acknowledged all of it.</param>
+    async Task<VolumeReply> UploadAsync(
+        UploadRequest request, IProgress<double> progress, CancellationToken stop, Func<UploadSender, Task> send)
     {
-        Queue<Task> sending = [];
+        await using var spm = await LeaderAsync();
+        var transfer = await spm.BeginUploadAsync(request);
+        return await InAsync(spm, transfer.Transfer, stop, async () =>
+        {
+            await using var sender = new UploadSender(spm, transfer.Transfer, request.SizeBytes, progress, stop);
+            await send(sender);
+            return await spm.FinishTransferAsync(transfer.Transfer);
+        });
+    }
+
+    static async Task SendArrivingAsync(UploadSender sender, ArrivingImage image, Task whole)
+    {
         try
         {
-            foreach (var run in runs)
+            await foreach (var extent in image.Extents.TakeWhile(_ => !whole.IsFaulted).Where(extent => extent.Kind != MapKind.Compressed))
             {
-                // QEMU counts whole sectors: what it adds behind the end is not part of the disk.
-                for (long at = run.Start, end = Math.Min(run.Start + run.Length, sizeBytes); at < end;)
+                await sender.SendAsync(new DiskRun(extent.Start, extent.Length, Zero: extent.Kind != MapKind.Data), async (at, into) =>
                 {
-                    await (sending.Count == InFlight ? sending.Dequeue() : Task.CompletedTask);
-                    stop.ThrowIfCancellationRequested();
-                    var length = run.Zero ? end - at : Math.Min(PieceBytes, end - at);
-                    sending.Enqueue(run.Zero ? ZeroAsync(at, length) : PutAsync(at, (int)length));
-                    progress.Report((double)(at += length) / sizeBytes);
-                }
+                    // A refused image is not sent to its end.
+                    await (whole.IsFaulted ? whole : Task.CompletedTask);
+                    await image.File.ReadAsync(extent.Offset!.Value + at - extent.Start, into);
+                });
             }
         }
-        finally
+        catch (Qcow2Refused)
         {
-            await Task.WhenAny(Task.WhenAll(sending));
-        }
-        await Task.WhenAll(sending);
-
-        Task ZeroAsync(long at, long length) => spm.ChangeUploadAsync(transfer, new UploadChange.Zero(at, length));
-
-        async Task PutAsync(long at, int length)
-        {
-            using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
-            var piece = buffer.Memory[..length];
-            await read(at, piece);
-            await (piece.Span.ContainsAnyExcept((byte)0) ? spm.PutAsync(transfer, at, piece) : ZeroAsync(at, length));
+            // The checks of the whole image report it.
         }
     }
 

@@ -11,8 +11,11 @@ public static class Qcow2Map
     /// <exception cref="Qcow2Refused"/>
     public static IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { });
 
+    /// <summary>For a file that is still arriving: the extents of each L2 table are returned before the next table is read.</summary>
+    public static IAsyncEnumerable<MapExtent> ReadByTableAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { }, byTable: true);
+
     /// <param name="compressed">Told where each compressed cluster lies, and how many bytes it may have.</param>
-    internal static async IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image, Action<long, long> compressed)
+    internal static async IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image, Action<long, long> compressed, bool byTable = false)
     {
         image.CheckLayout();
         var header = image.Header;
@@ -36,6 +39,11 @@ public static class Qcow2Map
                     yield return before;
                 }
                 continue;
+            }
+            if (byTable && open is { } complete)
+            {
+                open = null;
+                yield return complete;
             }
             await image.Source.ReadAsync(table, l2);
             for (var at = 0L; at < covered; at += header.ClusterBytes)

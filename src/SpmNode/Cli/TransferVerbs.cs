@@ -1,6 +1,5 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Imports;
@@ -44,39 +43,13 @@ static class TransferVerbs
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0, parsed.GetValue(become)!,
                 parsed.GetValue(alias), false, ids.Next());
             using var image = new StagedImage(parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes, parsed.GetValue(json));
-            if (image.IsNeeded)
-            {
-                // A pool that cannot be reached is reported before the download, not after it.
-                await using var reader = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize);
-                await reader.AskAsync(new GetDomainRequest(), null, stop);
-            }
-            using var source = await image.OpenAsync(stop);
-            WarnOf(source);
-            // The increments of earlier releases are not marked in their headers.
-            if (await BackupManifest.IsIncrementAsync(path, source.File, stop))
-            {
-                throw Refusal.Conflict($"{path} was not imported: {SourceHeader.IncrementAlone}. Nothing was written.");
-            }
-            await using var pool = Open(parsed);
-            var volume = await TerminalProgress.RunAsync("importing", parsed.GetValue(json), progress => ImportAsync(pool, request, source, progress, stop));
+            var (domain, node) = CommonOptions.Target(parsed, lun, url);
+            var place = domain is null ? null : StorageKinds.Find(domain, parsed.GetValue(sectorSize));
+            var volume = await new ImageImport(place, node, parsed.GetValue(wait), parsed.GetValue(json)).RunAsync(image, request, stop);
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
         return command;
-    }
-
-    static async Task<VolumeReply> ImportAsync(IFileTransfer pool, CreateVolumeRequest request, ImageSource source, IProgress<double> progress, CancellationToken stop)
-    {
-        try
-        {
-            return await pool.ImportAsync(request, source, progress, stop);
-        }
-        catch (Refusal)
-        {
-            // A file that became shorter meanwhile fails like a disk that cannot be read.
-            source.RequireUnchanged();
-            throw;
-        }
     }
 
     static Command Export()
@@ -167,14 +140,6 @@ static class TransferVerbs
         using var source = await ImageSource.OpenAsync(path, format, ImageFile.Open(path));
         WarnOf(source);
         return await CommandPorts.MeasureAsync(source, stop);
-    }
-
-    static void WarnOf(ImageSource source)
-    {
-        if (source.Doubt is { } doubt)
-        {
-            Console.Error.WriteLine($"spm: warning: {doubt}");
-        }
     }
 
     static IFileTransfer Open(ParseResult parsed)

@@ -31,8 +31,9 @@ static class OvaArchive
             var content = files.GetValueOrDefault(disk.File) ?? files.GetValueOrDefault(Uri.UnescapeDataString(disk.File))
                 ?? throw new InvalidDataException($"its disk '{disk.File}' is missing, or is split into chunks");
             var checksum = Find(".mf") is { } manifest ? await Checksum.FindAsync(manifest, disk.File, stop) : null;
+            using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);
             await new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / content.Length), stop)
-                .WriteAsync(target, disk.IsCompressed, sizeBytes);
+                .WriteAsync(extracted, disk.IsCompressed);
             return content.Position == content.Length ? disk.Format : throw new EndOfStreamException();
         }
         catch (Exception failed)

@@ -15,8 +15,10 @@ sealed class SparseFile(string path, string name, long statedBytes) : IDisposabl
     /// <summary>Left free in the file system, and allowed for the metadata of a small image.</summary>
     const long MarginBytes = 256 << 20;
 
-    readonly SafeFileHandle file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write);
+    readonly SafeFileHandle file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite);
     long length;
+
+    public GrowingFile Reader => field ??= new GrowingFile(file);
 
     public void Append(byte[] piece, int count)
     {
@@ -42,10 +44,9 @@ sealed class SparseFile(string path, string name, long statedBytes) : IDisposabl
                 RandomAccess.Write(file, block, length + at);
             }
         }
-        length += count;
+        RandomAccess.SetLength(file, length += count);
+        Reader.Grow(length);
     }
-
-    public void Finish() => RandomAccess.SetLength(file, length);
 
     public void Dispose() => file.Dispose();
 }

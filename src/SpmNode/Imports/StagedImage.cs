@@ -1,12 +1,13 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Qemu;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Imports;
 
-/// <summary>Downloads, verifies and unpacks an image into a temporary file. The pool is not changed before that has succeeded.</summary>
+/// <summary>Downloads, verifies and unpacks an image into a temporary file. No volume is complete before that has succeeded.</summary>
 /// <param name="typed">A path or a web address.</param>
 /// <param name="sizeBytes">From <c>--size</c>, or 0.</param>
 sealed class StagedImage(ParseResult parsed, string typed, string format, long sizeBytes, bool quiet) : IDisposable
@@ -15,7 +16,9 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
 
     readonly Uri? address = WebDownload.AddressOf(typed);
     readonly string name = WebDownload.AddressOf(typed) is { } web ? WebDownload.NameOf(web) : typed;
+    readonly TaskCompletionSource<ArrivingImage> arriving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     ScratchDirectory? directory;
+    SparseFile? image;
 
     public static Option<string> ChecksumOption { get; } = new("--checksum")
     {
@@ -27,14 +30,27 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
     /// <summary>False for a local file that can be read as it is.</summary>
     public bool IsNeeded => MustFetch || format == "ova";
 
+    /// <summary>Completes during <see cref="OpenAsync"/> if the image can be read while it is unpacked; otherwise never.</summary>
+    public Task<ArrivingImage> Arriving => arriving.Task;
+
     /// <remarks>A tree is unpacked by its domain.</remarks>
     bool MayBeCompressed => format != "tree" && (address is not null
         || File.Exists(name) && Path.GetExtension(name).ToLowerInvariant() is ".gz" or ".xz" or ".zst" or ".zstd");
+
+    long StatedBytes => format == "ova" ? 0 : sizeBytes;
 
     bool MustFetch => address is not null || MayBeCompressed || parsed.GetValue(ChecksumOption) is not null;
 
     /// <summary>A VHD is 'vpc' to QEMU.</summary>
     public static DiskFormat Declared(string word) => word == "vhd" ? DiskFormat.Vpc : Enum.Parse<DiskFormat>(word, ignoreCase: true);
+
+    public static void WarnOf(ImageSource source)
+    {
+        if (source.Doubt is { } doubt)
+        {
+            Console.Error.WriteLine($"spm: warning: {doubt}");
+        }
+    }
 
     public async Task<ImageSource> OpenAsync(CancellationToken stop)
     {
@@ -53,6 +69,13 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
             source.Dispose();
             throw Refusal.Conflict($"{name} was not imported as raw: {why}.");
         }
+        WarnOf(source);
+        // The increments of earlier releases are not marked in their headers.
+        if (await BackupManifest.IsIncrementAsync(typed, source.File, stop))
+        {
+            source.Dispose();
+            throw Refusal.Conflict($"{typed} was not imported: {SourceHeader.IncrementAlone}. Nothing was written.");
+        }
         return source;
     }
 
@@ -69,15 +92,84 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
         {
             throw Refusal.Conflict($"{name} is a web page, not a disk image. Use the address of the file itself, one that needs no login.");
         }
-        var (path, length) = (Temporary("image"), source.CanSeek ? source.Length : download?.SizeBytes ?? 0);
-        var wasCompressed = await TerminalProgress.RunAsync(download is null ? "unpacking" : "downloading", quiet, progress =>
-            new Unpacking(source, name, checksum, read => progress.Report(length > 0 ? (double)read / length : 0), stop)
-                .WriteAsync(path, MayBeCompressed, format == "ova" ? 0 : sizeBytes));
-        return download is { IsOpenEnded: true } && checksum is null && !wasCompressed ? throw Refusal.Conflict(
+        var length = source.CanSeek ? source.Length : download?.SizeBytes ?? 0;
+        var path = await TerminalProgress.RunAsync(download is null ? "unpacking" : "downloading", quiet, progress =>
+        {
+            void Report(long read) => progress.Report(length > 0 ? (double)read / length : 0);
+            return download is null ? UnpackAsync(new Unpacking(source, name, checksum, Report, stop), name, Task.CompletedTask)
+                : DownloadAsync(download, checksum, Report, stop);
+        });
+        return download is { IsOpenEnded: true } && checksum is null && image is null ? throw Refusal.Conflict(
             $"the server does not report the length of {name}, so a truncated download would go unnoticed. Specify --checksum.") : path;
     }
 
-    public void Dispose() => directory?.Dispose();
+    public void Dispose()
+    {
+        image?.Dispose();
+        directory?.Dispose();
+    }
+
+    /// <summary>The download runs ahead of its decompression, so the checksum and the unpacked size are known early.</summary>
+    async Task<string> DownloadAsync(WebDownload download, Checksum? checksum, Action<long> progress, CancellationToken stop)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var (path, mark) = (Temporary("download"), new byte[Packing.LongestMark]);
+        using var file = new SparseFile(path, name, StatedBytes);
+        var fetching = new Unpacking(download, name, checksum, read => progress(read), ended.Token).WriteAsync(file, mayBeCompressed: false);
+        try
+        {
+            await file.Reader.ReadAsync(0, mark);
+            if (!MayBeCompressed || Packing.Of(mark) is null)
+            {
+                await fetching;
+                return path;
+            }
+            // From here on, the bar follows the decompression.
+            (var report, progress) = (progress, _ => { });
+            var unpacked = await UnpackAsync(new Unpacking(file.Reader.Follow(), name, null, report, stop), path, fetching);
+            File.Delete(path);
+            return unpacked;
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await Task.WhenAny(fetching);
+        }
+    }
+
+    /// <param name="fetching">Completes when the file <paramref name="packed"/> is whole.</param>
+    async Task<string> UnpackAsync(Unpacking unpacking, string packed, Task fetching)
+    {
+        image = new SparseFile(Temporary("image"), name, StatedBytes);
+        var writing = unpacking.WriteAsync(image, MayBeCompressed);
+        try
+        {
+            // Not during the download: an upload that is open for an hour would not survive a handover.
+            if (await Task.WhenAny(fetching, writing) == fetching && fetching.IsCompletedSuccessfully
+                && await ArrivingAsync(packed, image.Reader) is { } early)
+            {
+                arriving.SetResult(early);
+            }
+        }
+        finally
+        {
+            await writing;
+        }
+        await fetching;
+        return Temporary("image");
+    }
+
+    /// <summary>An upload declares its size first. A qcow2 header has it; for a raw disk, only xz records it reliably.</summary>
+    async Task<ArrivingImage?> ArrivingAsync(string packed, GrowingFile unpacked)
+    {
+        if (!MayBeCompressed || format != "raw")
+        {
+            return MayBeCompressed && format == "qcow2" ? await ArrivingImage.Qcow2Async(unpacked) : null;
+        }
+        using var file = ImageFile.Open(packed);
+        return await Packing.OfAsync(file) is { Program: "xz" } && await XzIndex.UnpackedBytesAsync(file) is > 0 and var bytes
+            ? ArrivingImage.Raw(unpacked, bytes) : null;
+    }
 
     string Temporary(string file)
     {

@@ -1,5 +1,3 @@
-using OvirtSpm.Node.Offline;
-
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>Creates a template from an image that the command fetches, so that no node contacts an address on a user's behalf.</summary>
@@ -21,14 +19,10 @@ sealed class TemplateImport(string? domain, string? url, bool quiet)
             var added = await AskAsync(asked with { Uri = new Uri(await image.FetchAsync(stop)).AbsoluteUri });
             return await CompleteAsync(added, new FetchTemplateRequest(added.Volume), new ForgetTemplateRequest(added.Volume));
         }
-        using var source = await image.OpenAsync(stop);
         var request = new CreateVolumeRequest(
             asked.Template, null, sizeBytes, "cow", asked.Alias, Request: new RequestIds(0, Guid.NewGuid()).Next());
-        var imported = await TerminalProgress.RunAsync("importing", quiet, async progress =>
-        {
-            await using var pool = domain is null ? CommandPorts.OpenRemoteTransfer(url!) : StorageKinds.Find(domain).OpenTransfer(false);
-            return await pool.ImportAsync(request, source, progress, stop);
-        });
+        var import = new ImageImport(domain is null ? null : StorageKinds.Find(domain), url, wait: false, quiet);
+        var imported = await import.RunAsync(image, request, stop);
         return await CompleteAsync(imported, new VolumeChange.Share { Volume = imported.Volume }, new DeleteVolumeRequest(imported.Volume));
     }
 

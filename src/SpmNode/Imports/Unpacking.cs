@@ -11,15 +11,17 @@ sealed class Unpacking(Stream source, string name, Checksum? checksum, Action<lo
     int count;
 
     /// <param name="mayBeCompressed">False for a raw disk, whose guest may have written any first bytes.</param>
-    /// <returns>Whether it was compressed.</returns>
-    public async Task<bool> WriteAsync(string path, bool mayBeCompressed, long statedBytes)
+    public Task WriteAsync(SparseFile target, bool mayBeCompressed)
     {
-        using var target = new SparseFile(path, name, statedBytes);
-        await ReadAsync(stop);
-        var packing = mayBeCompressed ? Packing.Of(piece) : null;
-        await (packing is null ? FeedAsync(() => target.Append(piece, count), stop) : DecompressAsync(packing, target));
-        target.Finish();
-        return packing is not null;
+        var reader = target.Reader;
+        var writing = Task.Run(async () =>
+        {
+            await ReadAsync(stop);
+            var packing = mayBeCompressed ? Packing.Of(piece) : null;
+            await (packing is null ? FeedAsync(() => target.Append(piece, count), stop) : DecompressAsync(packing, target));
+        });
+        writing.ContinueWith(reader.End, TaskScheduler.Default);
+        return reader.Ended;
     }
 
     async Task ReadAsync(CancellationToken ended) => count = await source.ReadAtLeastAsync(piece, piece.Length, false, ended);
@@ -71,9 +73,20 @@ sealed class Unpacking(Stream source, string name, Checksum? checksum, Action<lo
 
     static void Drain(Stream output, SparseFile target)
     {
-        for (var buffer = new byte[SparseFile.PieceBytes]; output.ReadAtLeast(buffer, buffer.Length, false) is > 0 and var length;)
+        var (buffer, filled, canBatch) = (new byte[SparseFile.PieceBytes], 0, PipeBuffer.TryEnlarge(output));
+        for (var length = 1; length > 0;)
         {
-            target.Append(buffer, length);
+            filled += length = output.Read(buffer, filled, buffer.Length - filled);
+            if (filled == buffer.Length || (length == 0 && filled > 0))
+            {
+                target.Append(buffer, filled);
+                filled = 0;
+            }
+            else if (canBatch && length < PipeBuffer.LargestBytes / 4)
+            {
+                // A reader that waits on the pipe must be woken for each write, at the expense of the tool, which is the bottleneck.
+                Thread.Sleep(1);
+            }
         }
     }
 }

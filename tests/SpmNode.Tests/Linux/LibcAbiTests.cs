@@ -43,7 +43,7 @@ public class LibcAbiTests
             SAY("statx.length", offsetof(struct statx, stx_size)); SAY("statx.major", offsetof(struct statx, stx_rdev_major));
             SAY("statx.minor", offsetof(struct statx, stx_rdev_minor));
             SAY("O_RDONLY", O_RDONLY); SAY("O_RDWR", O_RDWR); SAY("O_DIRECT", O_DIRECT); SAY("O_CLOEXEC", O_CLOEXEC); SAY("O_EXCL", O_EXCL);
-            SAY("F_OFD_GETLK", F_OFD_GETLK); SAY("F_OFD_SETLK", F_OFD_SETLK);
+            SAY("F_OFD_GETLK", F_OFD_GETLK); SAY("F_OFD_SETLK", F_OFD_SETLK); SAY("F_SETPIPE_SZ", F_SETPIPE_SZ);
             SAY("F_RDLCK", F_RDLCK); SAY("F_WRLCK", F_WRLCK); SAY("F_UNLCK", F_UNLCK); SAY("SEEK_SET", SEEK_SET);
             SAY("SEEK_DATA", SEEK_DATA); SAY("SEEK_HOLE", SEEK_HOLE); SAY("ENXIO", ENXIO);
             SAY("MADV_HUGEPAGE", MADV_HUGEPAGE); SAY("RWF_DSYNC", RWF_DSYNC); SAY("FALLOC_FL_KEEP_SIZE", FALLOC_FL_KEEP_SIZE);
@@ -98,7 +98,7 @@ public class LibcAbiTests
             ["statx.major"] = At<FileStatus>(nameof(FileStatus.DeviceMajor)),
             ["statx.minor"] = At<FileStatus>(nameof(FileStatus.DeviceMinor)),
             ["O_RDONLY"] = Libc.O_RDONLY, ["O_RDWR"] = Libc.O_RDWR, ["O_DIRECT"] = (ulong)Libc.O_DIRECT, ["O_CLOEXEC"] = Libc.O_CLOEXEC, ["O_EXCL"] = Libc.O_EXCL,
-            ["F_OFD_GETLK"] = Libc.F_OFD_GETLK, ["F_OFD_SETLK"] = Libc.F_OFD_SETLK,
+            ["F_OFD_GETLK"] = Libc.F_OFD_GETLK, ["F_OFD_SETLK"] = Libc.F_OFD_SETLK, ["F_SETPIPE_SZ"] = Libc.F_SETPIPE_SZ,
             ["F_RDLCK"] = (ulong)Libc.F_RDLCK, ["F_WRLCK"] = (ulong)Libc.F_WRLCK, ["F_UNLCK"] = (ulong)Libc.F_UNLCK, ["SEEK_SET"] = (ulong)Libc.SEEK_SET,
             ["SEEK_DATA"] = Libc.SEEK_DATA, ["SEEK_HOLE"] = Libc.SEEK_HOLE, ["ENXIO"] = Errno.ENXIO,
             ["MADV_HUGEPAGE"] = Libc.MADV_HUGEPAGE, ["RWF_DSYNC"] = Libc.RWF_DSYNC, ["FALLOC_FL_KEEP_SIZE"] = Libc.FALLOC_FL_KEEP_SIZE,

@@ -1,0 +1,79 @@
+using System.Buffers;
+using OvirtSpm.Formats.Foreign;
+
+namespace OvirtSpm.Api.Client;
+
+/// <summary>Sends the content of one upload. Several pieces are in flight, so that reading, the network and the writes overlap.</summary>
+sealed class UploadSender(NodeClient spm, string transfer, long sizeBytes, IProgress<double> progress, CancellationToken stop)
+    : IAsyncDisposable
+{
+    public const int PieceBytes = 4 << 20;
+
+    const int InFlight = 4, ClusterBytes = 64 << 10;
+
+    readonly Queue<Task> sending = [];
+    readonly Coverage sent = new(sizeBytes);
+
+    public bool HasSentAll => sent.IsWhole;
+
+    /// <summary>Sends what is still missing of a disk's runs, which are in order.</summary>
+    public async Task SendMissingAsync(IEnumerable<DiskRun> runs, Func<long, Memory<byte>, Task> read)
+    {
+        var gaps = new Queue<(long OffsetBytes, long LengthBytes)>(sent.Missing(int.MaxValue));
+        foreach (var run in runs)
+        {
+            // QEMU counts whole sectors: what it adds behind the end is in no gap.
+            for (var end = run.Start + run.Length; gaps.TryPeek(out var gap) && gap.OffsetBytes < end; gaps.Dequeue())
+            {
+                var (from, gapEnd) = (Math.Max(run.Start, gap.OffsetBytes), gap.OffsetBytes + gap.LengthBytes);
+                await SendAsync(new DiskRun(from, Math.Min(end, gapEnd) - from, run.Zero), read);
+                if (gapEnd > end)
+                {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns when its last piece is in flight.</summary>
+    public async Task SendAsync(DiskRun run, Func<long, Memory<byte>, Task> read)
+    {
+        for (long at = run.Start, end = run.Start + run.Length, length; at < end; at += length)
+        {
+            await (sending.Count == InFlight ? sending.Dequeue() : Task.CompletedTask);
+            stop.ThrowIfCancellationRequested();
+            length = run.Zero ? end - at : Math.Min(PieceBytes, end - at);
+            sending.Enqueue(run.Zero ? ZeroAsync(at, length) : PutAsync(at, (int)length, read));
+            sent.Add(at, length);
+            progress.Report((double)sent.CoveredBytes / sizeBytes);
+        }
+    }
+
+    /// <summary>Waits until the SPM has acknowledged every piece.</summary>
+    public Task CompleteAsync() => Task.WhenAll(sending);
+
+    public async ValueTask DisposeAsync() => await Task.WhenAny(CompleteAsync());
+
+    Task ZeroAsync(long at, long length) => spm.ChangeUploadAsync(transfer, new UploadChange.Zero(at, length));
+
+    /// <summary>Clusters of zeros are not sent as data, so that they stay unallocated.</summary>
+    async Task PutAsync(long at, int length, Func<long, Memory<byte>, Task> read)
+    {
+        using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
+        var piece = buffer.Memory[..length];
+        await read(at, piece);
+        for (int from = 0, to = 0; from < length; from = to)
+        {
+            var hasData = HasData(from);
+            while (to < length && HasData(to) == hasData)
+            {
+                to = ClusterEnd(to);
+            }
+            await (hasData ? spm.PutAsync(transfer, at + from, piece[from..to]) : ZeroAsync(at + from, to - from));
+        }
+
+        int ClusterEnd(int offset) => Math.Min(length, offset + ClusterBytes - (int)((at + offset) % ClusterBytes));
+
+        bool HasData(int offset) => piece.Span[offset..ClusterEnd(offset)].ContainsAnyExcept((byte)0);
+    }
+}

@@ -1,0 +1,14 @@
+using System.IO.Pipes;
+
+namespace OvirtSpm.Linux.Processes;
+
+/// <summary>The kernel's buffer of a pipe to or from a child process.</summary>
+static class PipeBuffer
+{
+    /// <summary>Linux's default limit for users other than root.</summary>
+    public const int LargestBytes = 1 << 20;
+
+    /// <returns>False if the system's limit is lower; the pipe then stays as it is.</returns>
+    public static bool TryEnlarge(Stream pipe) => pipe is PipeStream { SafePipeHandle: var handle }
+        && Libc.fcntl((int)handle.DangerousGetHandle(), Libc.F_SETPIPE_SZ, LargestBytes) >= LargestBytes;
+}

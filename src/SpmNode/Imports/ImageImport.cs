@@ -1,0 +1,60 @@
+using OvirtSpm.Node.Offline;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.SpmNode.Imports;
+
+/// <summary>Creates a volume from an image. Through a node, the upload runs while the image is still being unpacked.</summary>
+/// <param name="place">A domain without a node, or null.</param>
+sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
+{
+    public async Task<VolumeReply> RunAsync(StagedImage image, CreateVolumeRequest request, CancellationToken stop)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var opening = Task.Run(() => image.OpenAsync(ended.Token));
+        try
+        {
+            if (image.IsNeeded)
+            {
+                // A pool that cannot be reached is reported at the start of the download, not after it.
+                await using var reader = place?.OpenReader() ?? TokenClient.OfUser(url!);
+                await reader.AskAsync(new GetDomainRequest(), null, stop);
+            }
+            if (place is null && await Task.WhenAny(opening, image.Arriving) != opening)
+            {
+                return await UploadEarlyAsync(request, await image.Arriving, opening, stop);
+            }
+            var source = await opening;
+            await using var pool = place?.OpenTransfer(wait) ?? CommandPorts.OpenRemoteTransfer(url!);
+            return await TerminalProgress.RunAsync("importing", quiet, progress => pool.ImportAsync(request, source, progress, stop));
+        }
+        catch (Refusal) when (opening.IsCompletedSuccessfully)
+        {
+            // A file that became shorter meanwhile fails like a disk that cannot be read.
+            (await opening).RequireUnchanged();
+            throw;
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            if (await Task.WhenAny(opening) is { IsCompletedSuccessfully: true })
+            {
+                (await opening).Dispose();
+            }
+        }
+    }
+
+    async Task<VolumeReply> UploadEarlyAsync(
+        CreateVolumeRequest request, ArrivingImage image, Task<ImageSource> opening, CancellationToken stop)
+    {
+        await using var pool = CommandPorts.OpenRemoteTransfer(url!);
+        IProgress<double>? bar = null;
+        var importing = pool.ImportAsync(request, image, opening, new Progress<double>(done => bar?.Report(done)), stop);
+        // The terminal has room for one bar, and the image has it until it is unpacked.
+        return await Task.WhenAny(importing, opening) == importing ? await importing
+            : await TerminalProgress.RunAsync("importing", quiet, progress =>
+            {
+                bar = progress;
+                return importing;
+            });
+    }
+}

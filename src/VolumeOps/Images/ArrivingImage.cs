@@ -1,0 +1,27 @@
+using OvirtSpm.Formats.Qcow2;
+
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>An image that is still being unpacked, so that its upload can begin. No volume is completed before it is checked.</summary>
+/// <param name="File">Only appended to, so what has been read stays valid. A read waits for its bytes.</param>
+/// <param name="Extents">Where the parts of the disk are in the file.</param>
+sealed record ArrivingImage(long VirtualSizeBytes, IImageArea File, IAsyncEnumerable<MapExtent> Extents)
+{
+    public static ArrivingImage Raw(IImageArea file, long sizeBytes) =>
+        new(sizeBytes, file, new[] { new MapExtent(0, sizeBytes, MapKind.Data, 0) }.ToAsyncEnumerable());
+
+    /// <returns>Null if the checks are going to refuse it.</returns>
+    public static async Task<ArrivingImage?> Qcow2Async(IImageArea file)
+    {
+        try
+        {
+            var image = await Qcow2Image.OpenAsync(file);
+            return image is { Extensions.BackingFile: null, Header: { HasDataFile: false, Encryption: Qcow2Encryption.None } }
+                ? new(image.Header.VirtualSizeBytes, file, Qcow2Map.ReadByTableAsync(image)) : null;
+        }
+        catch (Qcow2Refused)
+        {
+            return null;
+        }
+    }
+}
