@@ -115,7 +115,8 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var (path, mark) = (Temporary("download"), new byte[Packing.LongestMark]);
         using var file = new SparseFile(path, name, StatedBytes);
-        var fetching = new Unpacking(download, name, checksum, read => progress(read), ended.Token).WriteAsync(file, mayBeCompressed: false);
+        var fetching = new Unpacking(download, name, checksum, read => progress(read), ended.Token)
+            .WriteAsync(file, mayBeCompressed: false);
         try
         {
             await file.Reader.ReadAsync(0, mark);
