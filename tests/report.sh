@@ -32,6 +32,8 @@ skips_of() {
          { want = 0 }' "$1"
 }
 
+figures_of() { sed -nE 's/^ .* \[OUTPUT\] (figure: )/  \1/p' "$1"; }
+
 # finish NAME STATUS START : reports one job and adds it to the totals.
 finish() {
     local name=$1 status=$2 start=$3 log=$state/tests/$1.log counts total=0 errors=0 bad=0 skip=0 notrun=0 problem=''
@@ -55,6 +57,6 @@ finish() {
     ((good < 0)) && good=0
     passed=$((passed + good)) failed=$((failed + bad + errors)) skipped=$((skipped + skip))
     ((total + bad > 0)) && printf '%-28s %5d passed %4d failed %4d skipped %8s s\n' "$name" "$good" $((bad + errors)) "$skip" "$(seconds "$start")"
-    sed -nE 's/^ +[^ ]+ \[OUTPUT\] (figure: )/  \1/p' "$log"
+    figures_of "$log"
     skips_of "$log" "$name" >>"$state/tests/skips"
 }

@@ -61,6 +61,16 @@ public sealed class ScriptTests
     public void Arguments_select_suites(string arguments, string suites) =>
         Assert.Equal(suites, string.Join(' ', Shell($"./spm test --list {arguments}").Order()));
 
+    [Theory]
+    [InlineData("Lab.Tests.A_fact")]
+    [InlineData("Lab.Tests.A_theory(hosts: 2, sectorSize: 512)")]
+    public void The_report_prints_each_figure_once(string test)
+    {
+        var log = $"    {test} [OUTPUT] figure: 9 s\n      Output:\n        figure: 9 s";
+        var figures = Shell($"state=. limit=1; source tests/report.sh; figures_of - <<<'{log}'");
+        Assert.Equal("figure: 9 s", Assert.Single(figures).Trim());
+    }
+
     static string[] SuitesFor(string path) => Shell($"source tests/suites.sh; suites_for {path}");
 
     static string[] Shell(string script) =>
