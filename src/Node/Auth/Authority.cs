@@ -91,8 +91,7 @@ sealed class Authority : IDisposable
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         using var signed = request.Create(certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, now + Lasts, RandomNumberGenerator.GetBytes(16));
-        using var whole = signed.CopyWithPrivateKey(own);
-        return SslStreamCertificateContext.Create(TlsCertificate.Of(whole), null, offline: true);
+        return SslStreamCertificateContext.Create(signed.CopyWithPrivateKey(own), null, offline: true);
     }
 
     public void Dispose()

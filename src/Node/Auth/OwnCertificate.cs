@@ -36,9 +36,9 @@ sealed class OwnCertificate(string path, string key)
 
     SslStreamCertificateContext Read()
     {
-        using var made = X509Certificate2.CreateFromPemFile(path, key);
+        var made = X509Certificate2.CreateFromPemFile(path, key);
         var chain = new X509Certificate2Collection();
         chain.ImportFromPemFile(path);
-        return SslStreamCertificateContext.Create(TlsCertificate.Of(made), chain, offline: true);
+        return SslStreamCertificateContext.Create(made, chain, offline: true);
     }
 }

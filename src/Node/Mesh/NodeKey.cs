@@ -86,7 +86,7 @@ sealed class NodeKey : IDisposable
     static X509Certificate2 CertificateOf(ECDsa key)
     {
         var request = new CertificateRequest("CN=ovirt-spm node", key, HashAlgorithmName.SHA256);
-        using var made = request.CreateSelfSigned(new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero), new DateTimeOffset(9999, 1, 1, 0, 0, 0, TimeSpan.Zero));
-        return TlsCertificate.Of(made);
+        return request.CreateSelfSigned(
+            new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero), new DateTimeOffset(9999, 1, 1, 0, 0, 0, TimeSpan.Zero));
     }
 }
