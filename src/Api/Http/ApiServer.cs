@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.Json;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -52,8 +51,6 @@ static class ApiServer
             builder.Services.AddSingleton(life).Configure<HostOptions>(host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         }
         builder.Services.AddRouting();
-        // A body that cannot be read is told in our words, too (see AnswerRefusalsAsync), not with an empty 400.
-        builder.Services.Configure<RouteHandlerOptions>(options => options.ThrowOnBadRequest = true);
         builder.Services.Configure<JsonOptions>(options =>
         {
             options.SerializerOptions.DefaultIgnoreCondition = WireJson.Options.DefaultIgnoreCondition;

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using static System.Net.Http.HttpMethod;
 
 namespace OvirtSpm.Api.Http;
@@ -86,10 +85,11 @@ static class PoolRoutes
     {
         // Megabytes each, beside the leases. The others wait: other requests are not limited, since one may last as long as its copy of a disk.
         var reading = new SemaphoreSlim(MostReading);
-        var pool = app.MapGroup("/v1").AddEndpointFilter(async (context, next) => await AnswerAsync(node, context.HttpContext.Request, (IPoolRequest)(await next(context))!, reading));
+        var pool = app.MapGroup("/v1");
         foreach (var route in routes)
         {
-            pool.MapMethods(route.Path, [route.Method.Method], route.Least, route.Bind);
+            pool.MapMethods(route.Path, [route.Method.Method], route.Least, route.Bind,
+                (http, request) => AnswerAsync(node, http, (IPoolRequest)request!, reading));
         }
     }
 
