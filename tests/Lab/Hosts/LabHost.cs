@@ -9,9 +9,12 @@ namespace OvirtSpm.Lab.Hosts;
 /// <summary>A virtual host: a real kernel under software emulation, with this machine's files read-only as its root.</summary>
 internal sealed class LabHost : ILabShell, IAsyncDisposable
 {
-    /// <summary>The processor's own counter is measured against another clock while the host boots, which a busy machine disturbs; this one is not.</summary>
-    /// <remarks>The kernel also checks by that counter whether its timer ticks, and panics on a busy machine ("IO-APIC + timer doesn't work").</remarks>
-    private const string Clock = "clocksource=hpet tsc=unstable no_timer_check";
+    /// <summary>The TSC is the only clock that a process reads without a system call and an emulated device.</summary>
+    /// <remarks>
+    /// QEMU passes this machine's TSC through. On a busy machine the kernel would miscalibrate it, and would panic when it checks its
+    /// timer ("IO-APIC + timer doesn't work").
+    /// </remarks>
+    private static readonly string Clock = $"clocksource=tsc tsc=reliable tsc_early_khz={TscKilohertz()} no_timer_check";
 
     /// <summary>QEMU translates a program anew for each address at which it runs.</summary>
     private const string SameAddresses = "norandmaps";
@@ -169,6 +172,10 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
             }
         }
     }
+
+    /// <summary>On x86, BogoMIPS is twice the TSC's frequency in MHz.</summary>
+    private static long TscKilohertz() => (long)(500 * double.Parse(
+        File.ReadLines("/proc/cpuinfo").First(line => line.StartsWith("bogomips", StringComparison.Ordinal)).Split(':')[1]));
 
     private void Signal(int signal) => Assert.True(ProcessIdentity.Of(_process.Pid)?.Signal(signal));
 
