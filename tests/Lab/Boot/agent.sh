@@ -6,6 +6,8 @@ export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 export DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCounting=0 DOTNET_EnableDiagnostics=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 # With one CPU the thread pool has one thread. Under emulation it compiles for longer than a lease lasts, with the renewal behind it.
 export DOTNET_ThreadPool_ForceMinWorkerThreads=10
+# A pool has its own CA, but OpenSSL would parse all of the system's at each start of a node.
+export SSL_CERT_FILE=/dev/null SSL_CERT_DIR=/nonexistent
 [ -d /run/lab/dotnet ] && export DOTNET_ROOT=/run/lab/dotnet
 for port in /sys/class/virtio-ports/vport*; do
     [ "$(cat "$port/name")" = lab ] && exec 3<>"/dev/${port##*/}"

@@ -39,7 +39,7 @@ internal sealed class MutantBuild : IDisposable
         string[] dropped = ["/out:", "/refout:", "/doc:", "/pdb:", "/warnaserror", "/sourcelink:", "/generatedfilesout"];
         var mine = args.Where(arg => !dropped.Any(start => arg.StartsWith(start, StringComparison.Ordinal)))
             .Select(arg => Path.GetFullPath(arg, project) == source ? changed : arg)
-            .Append("/warn:0").Append($"/out:{Path.Combine(folder, "bin", name)}").ToList();
+            .Append("/warn:0").Append("/skipanalyzers").Append($"/out:{Path.Combine(folder, "bin", name)}").ToList();
         if (!mine.Contains(changed))
         {
             throw new InvalidOperationException($"{source} is not on the compiler's command line");
