@@ -2,11 +2,15 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Interop.Guest;
 
-/// <summary>Boot code that writes numbered blocks to its disks in turn, 72 a second, and before each reads back the one of 613 writes ago.</summary>
+/// <summary>Boot code that writes numbered blocks to its disks in turn, and before each reads back the one of 613 writes ago.</summary>
 /// <remarks>
 /// Write n fills 4 KiB of disk n mod D with the number n + 1; after 1024 writes to a disk the places come round again. SeaBIOS asks for no
 /// write cache, so what is acknowledged is durable. On the serial port: '.' a write, 'X' wrong bytes, '!' an error.
 /// At 7D00h: u32 n, u32 D; at 7D10h the disk address packet.
+/// <para>
+/// SeaBIOS polls for the completion of a request, which would take the CPU from the node that serves it. So the serial port's interrupt
+/// is always pending, and its handler halts until the next timer tick whenever interrupts are enabled. That gives 50 to 70 writes a second.
+/// </para>
 /// </remarks>
 internal static class VerifyingGuest
 {
@@ -20,10 +24,21 @@ internal static class VerifyingGuest
         0x8E, 0xD0,                                // mov ss,ax
         0xBC, 0x00, 0x70,                          // mov sp,0x7000: QEMU is slow to write to a page that has code
         0xE6, 0x40,                                // out 0x40,al
-        0xB0, 0x40,                                // mov al,0x40
+        0xB0, 0x20,                                // mov al,0x20: 146 ticks a second
         0xE6, 0x40,                                // out 0x40,al
-        0xFB,                                      // sti
+        0xFA,                                      // cli
+        0x8C, 0x1E, 0x32, 0x00,                    // mov ds:0x32,ds
+        0xC7, 0x06, 0x30, 0x00, 0xA9, 0x7C,        // mov word ds:0x30,idle: IRQ 4
+        0xBA, 0xD0, 0x04,                          // mov dx,0x4d0
+        0xB0, 0x10,                                // mov al,0x10
+        0xEE,                                      // out dx,al: level-triggered
+        0xB0, 0xEE,                                // mov al,0xee
+        0xE6, 0x21,                                // out 0x21,al: mask all except it and the timer
+        0xBA, 0xF9, 0x03,                          // mov dx,0x3f9
+        0xB0, 0x02,                                // mov al,0x2
+        0xEE,                                      // out dx,al: raised while the transmitter is empty
         // next:
+        0xFB,                                      // sti
         0xF4,                                      // hlt
         0x66, 0xA1, 0x00, 0x7D,                    // mov eax,ds:0x7d00
         0x66, 0x2D, 0x65, 0x02, 0x00, 0x00,        // sub eax,0x265
@@ -50,7 +65,7 @@ internal static class VerifyingGuest
         // say:
         0xBA, 0xF8, 0x03,                          // mov dx,0x3f8
         0xEE,                                      // out dx,al
-        0xEB, 0xBC,                                // jmp next
+        0xEB, 0xBB,                                // jmp next
         // io:
         0x66, 0x60,                                // pushad
         0x66, 0x31, 0xD2,                          // xor edx,edx
@@ -71,6 +86,17 @@ internal static class VerifyingGuest
         0x58,                                      // pop ax
         0xB0, 0x21,                                // mov al,0x21
         0xEB, 0xC2,                                // jmp say
+        // idle:
+        0xFB,                                      // sti
+        0xF4,                                      // hlt
+        0xFA,                                      // cli
+        0x60,                                      // pusha
+        0xB0, 0x20,                                // mov al,0x20
+        0xE6, 0x20,                                // out 0x20,al: end of interrupt
+        0x89, 0xE5,                                // mov bp,sp
+        0x80, 0x66, 0x15, 0xFD,                    // and byte [bp+21],0xfd: return with interrupts disabled
+        0x61,                                      // popa
+        0xCF,                                      // iret
     ];
 
     public static byte[] BootDisk(int firstWrite, int disks)
