@@ -117,10 +117,26 @@ start_job() {
         >"$state/tests/$1.log" 2>&1 </dev/null 8>&- &
 }
 
+idle_ticks() { awk '{ printf "%.0f", $5 + $6; exit }' /proc/stat; }
+
+# The cores that other programs leave idle, at least one. It takes the best of ten samples, so that a short burst does not count.
+idle_cores() {
+    local sample before idle best=1 all
+    all=$(nproc)
+    for ((sample = 0; sample < 10 && best < all; sample++)); do
+        before=$(idle_ticks)
+        sleep 0.2     # 20 ticks of each core
+        idle=$((($(idle_ticks) - before + 10) / 20))
+        best=$((idle > best ? idle : best))
+    done
+    echo $((best < all ? best : all))
+}
+
+# run_jobs CORES
 # Starts each job as soon as its load fits beside those that run. A little more than the cores carry keeps them busy; much more
 # would make nodes miss their leases.
 run_jobs() {
-    local job pid status waiting=("${jobs[@]}") later free=$(($(nproc) * 10 + 5))
+    local job pid status waiting=("${jobs[@]}") later free=$(($1 * 10 + 5))
     local -A job_of=() start_of=()
     trap 'kill "${!job_of[@]}" 2>/dev/null; exit 130' INT TERM HUP
     while ((${#waiting[@]} + ${#job_of[@]} > 0)); do
@@ -184,7 +200,7 @@ summarize() {
 }
 
 run_tests() {
-    local round
+    local round cores=1
     read_arguments "$@"
     select_jobs
     if [[ -n $list ]]; then
@@ -206,11 +222,12 @@ run_tests() {
     prepare_jobs
 
     : >"$state/tests/skips" && : >"$state/tests/causes"
+    ((${#jobs[@]} < 2)) || cores=$(idle_cores)
     [[ -z $load ]] || start_load
     # Stops at the first round with a failure, whose logs then stay.
     for ((round = 1; round <= repeat && failed == 0; round++)); do
         ((repeat == 1)) || echo "round $round of $repeat"
-        run_jobs
+        run_jobs "$cores"
     done
     summarize "$@"
     ((failed == 0 && passed > 0))
