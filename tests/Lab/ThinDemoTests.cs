@@ -12,7 +12,12 @@ public class ThinDemoTests(ITestOutputHelper output)
     {
         await using var run = LabRun.Create();
         var host = await LabDemo.BootAsync(run);
-        await host.DoAsync($"{LabDemo.Command} --kind thin >/dev/null 2>&1 & until vgs 2>/dev/null | grep -q spm-demo; do sleep 1; done; pkill -KILL -x spm; wait");
+        // Kill it once it has mounted a thin volume. A group without an active volume would disappear with its loop device.
+        await host.DoAsync($"""
+            {LabDemo.Command} --kind thin >/dev/null 2>&1 &
+            until [ -e /sys/fs/ext4/dm-* ]; do sleep 1; done
+            pkill -KILL -x spm; wait
+            """);
         var shown = await host.RunAsync($"{LabDemo.Command} --kind thin --json 2>/run/said", LabDemo.Patience);
         Assert.True(shown.ExitCode == 0, shown.Excerpt);
         Assert.Contains("removed volume group spm-demo-", await host.DoAsync("cat /run/said"));
