@@ -149,11 +149,13 @@ static class ThinDomain
         return null;
     }
 
-    /// <summary>Takes a group away with all that is in it, used or not.</summary>
-    public static async Task DiscardAsync(string name)
+    /// <summary>Removes a group with all its volumes. Fails while one of them is open.</summary>
+    /// <returns>lvm2's error message, or null if the group was removed.</returns>
+    public static async Task<string?> DiscardAsync(string name)
     {
-        await new Lvm().TryAsync("vgremove", "-f", name);
+        var error = await new Lvm().TryAsync("vgremove", "-f", name);
         File.Delete(ThinStore.LockOf(name));
+        return error;
     }
 
     static async Task MakePoolAsync(Lvm lvm, VolumeGroup group, NewThinPool pool, Guid domain, IEnumerable<string> tags)

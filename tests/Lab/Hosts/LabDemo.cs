@@ -15,9 +15,9 @@ internal static class LabDemo
         var host = await run.BootAsync(1, run.CreateLun("disk", 8L << 30));
         await host.DoAsync($"""
             {LabKernel.Load(LabKernel.Files)}
-            mkfs.ext4 -q /dev/sda && mkdir /run/demo && mount /dev/sda /run/demo
+            mkfs.ext4 -q /dev/sda && mkdir /run/demo /run/demo-tmp && mount /dev/sda /run/demo
             # A /tmp of its own: there this run's directory would look like that of a demo that is dead.
-            printf '%s\n' 'mount -t tmpfs tmpfs /tmp && TMPDIR=/run/demo exec {LabNode.Program} demo "$@"' >/run/demo.sh
+            printf '%s\n' 'mount --bind /run/demo-tmp /tmp && TMPDIR=/run/demo exec {LabNode.Program} demo "$@"' >/run/demo.sh
             """);
         return host;
     }

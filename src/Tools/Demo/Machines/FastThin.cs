@@ -46,8 +46,9 @@ sealed class FastThin : IFastDisk
             if (ProcessIdentity.TryParse(name[RunDirectory.Prefix.Length..].Replace('-', ' ')) is { IsAlive: false }
                 && (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "pv_name", name)).Trim().Split('\n') is [var only] && only.StartsWith("/dev/loop", StringComparison.Ordinal))
             {
-                await ThinDomain.DiscardAsync(name);
-                told($"removed volume group {name}, left by an earlier run");
+                told(await ThinDomain.DiscardAsync(name) is { } error
+                    ? $"cannot remove volume group {name}, left by an earlier run: {error}"
+                    : $"removed volume group {name}, left by an earlier run");
             }
         }
     }

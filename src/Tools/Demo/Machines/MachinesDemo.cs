@@ -29,6 +29,8 @@ static class MachinesDemo
             return await AgainAsync(stop);
         }
         IDemoView view = new PlainView();
+        // Before the volume groups: a dmeventd that lvm2 started keeps a killed run's mounts until their mount points are removed.
+        Leftovers.Remove(view.Say);
         if (kind == LocalDomain.Thin)
         {
             if (DeviceMapper.TryOpen() is null)
@@ -37,7 +39,6 @@ static class MachinesDemo
             }
             await FastThin.RemoveLeftoversAsync(view.Say);
         }
-        Leftovers.Remove(view.Say);
         using var run = RunDirectory.Create(options.Keep, NeededBytes);
         var summary = await RunAsync(kind, view, run, stop);
         if (options.Json)
