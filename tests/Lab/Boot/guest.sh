@@ -32,6 +32,7 @@ done
 while [ $at -ge $rounds ]; do
     at=$((at - rounds))
     [ "$($b dd if=/dev/sda bs=1M skip=$at count=$rounds iflag=direct 2>/said | $b md5sum)" = "$expected" ] || echo "guest: differs at $at"
+    echo "guest: checked $at"
 done
 echo "guest: read all but $at"
 exec $b sleep 100000

@@ -80,12 +80,23 @@ internal sealed class LabMachine
         return id;
     }
 
-    /// <summary>Waits until it said this.</summary>
-    public Task SaidAsync(string what) => LabWait.UntilAsync(LabWait.Patience * 2, () => $"the guest says '{what}': {End(Said)} {Heard} {Read("machine.log")}", () =>
+    /// <summary>Waits until the guest has printed this. Only a guest that makes no progress times out.</summary>
+    public async Task SaidAsync(string what)
     {
-        Assert.DoesNotContain("failed", Said);
-        return Task.FromResult(Said.Contains(what));
-    });
+        while (true)
+        {
+            var said = Said;
+            Assert.DoesNotContain("failed", said);
+            if (said.Contains(what))
+            {
+                return;
+            }
+            await LabWait.UntilAsync(
+                LabWait.Patience,
+                () => $"the guest says '{what}': {End(Said)} {Heard} {Read("machine.log")}",
+                () => Task.FromResult(Said.AsSpan().Count("guest:") > said.AsSpan().Count("guest:") || Said.Contains(what)));
+        }
+    }
 
     /// <summary>Waits until QEMU said this.</summary>
     public Task<TimeSpan> HeardAsync(string what) => LabWait.UntilAsync(LabWait.Patience, () => $"QEMU says '{what}': {End(Said)} {Heard} {Read("machine.log")}", () => Task.FromResult(Heard.Contains(what)));
