@@ -7,7 +7,8 @@ namespace OvirtSpm.Simulation.Pool;
 
 /// <summary>People: create, extend, activate, deactivate and delete volumes all the time, and believe only what they were told.</summary>
 /// <remarks>
-/// One request per volume at a time; whoever gets no answer for longer than a takeover takes gives up, and a later answer is nobody's.
+/// One request per volume at a time, except with <see cref="RacesDeletions"/>.
+/// A request times out after the duration of a takeover, and a later reply is ignored.
 /// C5, R24: as long as it is not known what became of a creation or a deletion, it is asked for again under the same request id.
 /// </remarks>
 internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseconds = 20)
@@ -22,6 +23,9 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
 
     /// <summary>Volumes are activated, deactivated and deleted, too.</summary>
     public bool UsesVolumes { get; init; }
+
+    /// <summary>R10: a second user activates each volume just as it is deleted.</summary>
+    public bool RacesDeletions { get; init; }
 
     /// <summary>Nobody asks any more.</summary>
     public bool HasLeft { get; set; }
@@ -88,6 +92,12 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
         {
             Note(volume, false, 0);
             Run(leader, volume, token, () => DeleteAsync(leader, volume, token));
+            if (RacesDeletions)
+            {
+                world.Scheduler.After(
+                    TimeSpan.FromMicroseconds(world.Choice.Pick(5000, "activates it meanwhile")),
+                    () => any.Post(() => Observe(volume, new object(), () => ActivateAsync(any, volume))));
+            }
         }
     }
 

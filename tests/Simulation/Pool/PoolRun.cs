@@ -5,12 +5,14 @@ internal sealed class PoolRun
 {
     private readonly TimeSpan faulty;
     private readonly PoolFaults faults;
+    private readonly bool racesDeletions;
 
     /// <param name="cuts">The network between the hosts fails in parts, too: fewer other faults, then cuts alone.</param>
     /// <param name="quick">Quick takeover and fencing, in a short and dense world where the SPM stalls again and again.</param>
     public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false)
     {
         faulty = TimeSpan.FromMinutes(quick ? 1.5 : cuts ? 5 : 29);
+        racesDeletions = seed % 8 == 6 && !cuts && !quick;
         var weakness = (seed % 8) switch
         {
             0 or 4 => PoolWeakness.NoWatchdog,
@@ -46,7 +48,7 @@ internal sealed class PoolRun
     {
         World.Trace(0, $"T {World.Options.IoTimeoutSeconds}, W {World.Options.WatchdogTimeoutSeconds}; {faults}; weakness: {World.Options.Weakness}");
         var pause = World.Options.IsQuick ? 100 << World.Choice.Pick(4, "how busy") : World.Pace(500 << World.Choice.Pick(6, "how busy"));
-        var people = new PoolClient(World, volumes: 6, pause) { UsesVolumes = true };
+        var people = new PoolClient(World, volumes: 6, pause) { UsesVolumes = true, RacesDeletions = racesDeletions };
         people.Begin();
         faults.Begin(faulty);
         if (World.Options.HasHeartbeats)
