@@ -6,6 +6,8 @@ namespace OvirtSpm.Interop;
 /// <summary>Stock lvm2 working on one image through a loop device, blind to every other device of the machine.</summary>
 public sealed class LvmTool : IDisposable
 {
+    private bool detached;
+
     private LvmTool(string image, string device)
     {
         Image = image;
@@ -83,6 +85,11 @@ public sealed class LvmTool : IDisposable
 
     public void Dispose()
     {
+        // Only once: afterwards the device may belong to another test.
+        if (Interlocked.Exchange(ref detached, true))
+        {
+            return;
+        }
         Execute(Find("losetup")!, ["-d", Device]);
         if (Path.GetFileName(Image).StartsWith("spm-lvm-", StringComparison.Ordinal))
         {
