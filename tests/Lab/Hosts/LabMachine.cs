@@ -94,7 +94,8 @@ internal sealed class LabMachine
             await LabWait.UntilAsync(
                 LabWait.Patience,
                 () => $"the guest says '{what}': {End(Said)} {Heard} {Read("machine.log")}",
-                () => Task.FromResult(Said.AsSpan().Count("guest:") > said.AsSpan().Count("guest:") || Said.Contains(what)));
+                () => Task.FromResult(
+                    Said is var now && (now.AsSpan().Count("guest:") > said.AsSpan().Count("guest:") || now.Contains(what))));
         }
     }
 

@@ -12,6 +12,7 @@ internal sealed class PoolRun
     public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false)
     {
         faulty = TimeSpan.FromMinutes(quick ? 1.5 : cuts ? 5 : 29);
+        // No regression seed is 6 modulo 8, so the race changes none of their histories.
         racesDeletions = seed % 8 == 6 && !cuts && !quick;
         var weakness = (seed % 8) switch
         {
