@@ -10,6 +10,9 @@ namespace OvirtSpm.Tools.Demo;
 /// </remarks>
 sealed class ChildProcesses(RunDirectory run) : IDisposable
 {
+    // lvm2 lives in sbin, which a plain user's search path leaves out.
+    static readonly string[] SystemFolders = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
+
     readonly ProcessRunner.Parent parent = new("demo children");
     readonly List<ChildProcess> children = [];
 
@@ -32,6 +35,11 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
     public async Task<ToolOutcome> RunAsync(
         string program, IEnumerable<string> arguments, TimeSpan patience, CancellationToken stop, IReadOnlyDictionary<string, string>? environment = null)
     {
+        // setpriv reports a missing program as not executable if PATH has a directory that the user cannot search.
+        if (ProcessRunner.Find(program, SystemFolders) is null)
+        {
+            return new(ToolOutcome.Missing, "", $"{program} is not installed");
+        }
         var process = await SpawnAsync(program, arguments, environment?.Select(one => (one.Key, (string?)one.Value)) ?? []);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(patience);
@@ -63,8 +71,7 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
         parent.StartAsync(["--", program, .. arguments], "a killed demo would leave its processes behind", "/",
         [
             (RunDirectory.Marker, run.Path),
-            // lvm2 lives in sbin, which a plain user's search path leaves out.
-            ("PATH", Environment.GetEnvironmentVariable("PATH") + ":/usr/local/sbin:/usr/sbin:/sbin"),
+            ("PATH", $"{Environment.GetEnvironmentVariable("PATH")}:{string.Join(':', SystemFolders)}"),
             // What is set for a node of this machine must not reach the demo's nodes.
             .. Environment.GetEnvironmentVariables().Keys.Cast<string>()
                 .Where(name => name.StartsWith("SPM__", StringComparison.OrdinalIgnoreCase)).Select(name => (name, (string?)null)),

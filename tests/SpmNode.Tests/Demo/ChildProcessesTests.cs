@@ -29,6 +29,17 @@ public sealed class ChildProcessesTests
         Assert.True((await children.RunAsync("no-such-tool-anywhere", [], TimeSpan.FromSeconds(20), default)).IsMissing);
     }
 
+    [Fact]
+    public async Task A_tool_is_reported_as_missing_when_the_path_cannot_be_searched()
+    {
+        using var run = RunDirectory.Create(null, 0);
+        using var children = new ChildProcesses(run);
+        // Unlike a directory without permissions, this also fails for root.
+        var environment = new Dictionary<string, string> { ["PATH"] = "/dev/null" };
+        var outcome = await children.RunAsync("no-such-tool-anywhere", [], TimeSpan.FromSeconds(20), default, environment);
+        Assert.True(outcome.IsMissing, outcome.Errors);
+    }
+
     /// A run that was killed before its children could be told to die with it: only the mark in their environment leads to them.
     [Fact]
     public void What_a_dead_run_left_is_found_and_removed_and_nothing_else()
