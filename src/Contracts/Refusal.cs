@@ -12,6 +12,9 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>Name of the host that is in the way; null for most.</summary>
     public string? Host { get; init; }
 
+    /// <summary>R38: the host ids whose activations caused the refusal. Nothing was changed. Not sent to clients.</summary>
+    public IReadOnlyList<int> BlockedBy { get; init; } = [];
+
     /// <summary>What came instead of an answer, when none did: the message is the caller's own, not the node's that was asked.</summary>
     public string? Silence { get; init; }
 
@@ -28,6 +31,7 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     public static Refusal OutOfRange(string message) => new(RefusalCode.OutOfRange, message);
     public static Refusal NotFound(string message) => new(RefusalCode.NotFound, message);
     public static Refusal Conflict(string message) => new(RefusalCode.Conflict, message);
+    public static Refusal Blocked(string message, IEnumerable<int> hosts) => new(RefusalCode.Conflict, message) { BlockedBy = [.. hosts] };
     public static Refusal NoSpace(string message) => new(RefusalCode.NoSpace, message);
     public static Refusal NotLeader(string message) => new(RefusalCode.NotLeader, message);
     public static Refusal Unknown(string message) => new(RefusalCode.OutcomeUnknown, message);

@@ -26,7 +26,7 @@ public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int Wa
 
     /// <summary>Our own tags of a volume group, the epoch's and those of <see cref="SpaceTags"/> among them.</summary>
     public static bool IsOurs(string tag) => IsEpoch(tag) || tag == NotForOvirtTag || SpaceTags.IsSpace(tag)
-        || TermTags.Is(tag) || FencedBoot.Is(tag)
+        || TermTags.Is(tag) || FencedBoot.Is(tag) || FenceAttempts.Is(tag)
         || tag.StartsWith(IoTimeoutPrefix, StringComparison.Ordinal) || tag.StartsWith(WatchdogTimeoutPrefix, StringComparison.Ordinal);
 
     /// <summary>The one that each commit sets by itself: whoever changes the others leaves it alone.</summary>

@@ -4,7 +4,12 @@ using OvirtSpm.Formats.Domain;
 namespace OvirtSpm.Formats.SpmVolume;
 
 /// <summary>A host by which a volume is, or may be, in use.</summary>
-public readonly record struct SlotUser(int Host, SlotUse Use);
+public readonly record struct SlotUser(int Host, SlotUse Use)
+{
+    /// <summary>The hosts to fence in order to free a volume. None if a map is unreadable, because fencing does not repair it.</summary>
+    public static IEnumerable<int> Fenceable(IReadOnlyList<SlotUser> users) =>
+        users.Any(user => user.Use == SlotUse.Unreadable) ? [] : users.Select(user => user.Host);
+}
 
 /// <summary>The activation maps of all host ids, from one read of the region.</summary>
 public sealed class ActivationTable

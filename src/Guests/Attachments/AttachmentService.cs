@@ -41,8 +41,10 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
 
     /// <summary>Reads the pool's volumes once no task changes the chains of these disks.</summary>
     /// <param name="ids">UUIDs of images or volumes.</param>
-    public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(IReadOnlyList<Guid> ids)
+    /// <param name="toWrite">R38: a silent host whose task blocks a disk is fenced.</param>
+    public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(IReadOnlyList<Guid> ids, bool toWrite)
     {
+        HashSet<int> tried = [];
         for (var began = host.Clock.GetTimestamp(); ; await host.PauseAsync(TimeSpan.FromMilliseconds(200)))
         {
             var busy = tasks.Running.SelectMany(task => task.Images).ToList();
@@ -55,6 +57,10 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
                 return all;
             }
             tasks.HasMetMark = true;
+            if (toWrite && marked?.Mark is { Host: var owner } && tried.Add(owner) && await host.Volumes.Claims.TryFenceAsync(owner))
+            {
+                began = host.Clock.GetTimestamp();
+            }
             if (host.Clock.GetElapsedTime(began) > TaskPatience)
             {
                 var why = marked?.Mark is { } mark ? LiveMarks.Describe(mark) : "a task is running on it. See 'spm task list'";
@@ -209,8 +215,12 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     async Task TakeAsync(Func<Task> activate, Guid disk, VolumeInfo top)
     {
         int? downWriter = null;
-        foreach (var (other, writes) in await host.Volumes.RivalsAsync(top.Uuid))
+        foreach (var (other, writes) in await host.Volumes.OtherUsersAsync(top.Uuid))
         {
+            if (writes && await host.Volumes.Claims.TryFenceAsync(other))
+            {
+                continue;
+            }
             if (!await Peers.IsDownAsync(other))
             {
                 await AskUserAsync(other, new PeerStep.GiveWay(disk), top);

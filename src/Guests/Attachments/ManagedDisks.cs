@@ -36,7 +36,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         disks.RefuseUnready(needsHostId: true);
         var (id, found) = await FindAsync(disk);
         await sizes.TryRecordAsync(found);
-        var all = await disks.SettledAsync([id]);
+        var all = await disks.SettledAsync([id], toWrite: !request.ReadOnly && !request.Incoming);
         var top = DiskLookup.Find($"{id}", all);
         var name = request.Qmp is { } qmp ? host.Guests.At(qmp).Name ?? Path.GetFileNameWithoutExtension(qmp) : null;
         await disks.AttachAsync(

@@ -52,7 +52,8 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
             return await editor.PlugAsync(request, async (domain, disk, plug) =>
             {
                 disks.RefuseUnready(needsHostId: true);
-                var attachment = await AttachAsync(domain, disk, await disks.SettledAsync([.. disk.Ids]), incoming: false);
+                var all = await disks.SettledAsync([.. disk.Ids], toWrite: !disk.Xml.ReadOnly);
+                var attachment = await AttachAsync(domain, disk, all, incoming: false);
                 try
                 {
                     await plug();
@@ -182,7 +183,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
         }
         var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
         disks.RefuseUnready(needsHostId: true);
-        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)]);
+        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: !incoming);
         if (found.GroupBy(disk => DomainDisks.Verify(domain, disk, all)[0].Uuid)
             .FirstOrDefault(same => same.Count() > 1 && same.Any(disk => !disk.Xml.ReadOnly)) is { } twice)
         {

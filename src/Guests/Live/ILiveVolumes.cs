@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination.Hosts;
+
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Port: the volumes of a pool one by one, as work on a running guest needs them.</summary>
@@ -44,8 +46,7 @@ interface ILiveVolumes
     /// <summary>The other hosts that have a volume active, from the storage.</summary>
     Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume);
 
-    /// <summary>As <see cref="OtherUsersAsync"/>, for a host that is about to write: a silent writer is fenced first (R38).</summary>
-    Task<IReadOnlyList<(int Host, bool Writes)>> RivalsAsync(Guid volume) => OtherUsersAsync(volume);
+    DiskClaims Claims => DiskClaims.WithoutFencing;
 
     /// <summary>Does a program have this active volume open?</summary>
     Task<bool> IsOpenAsync(Guid volume);

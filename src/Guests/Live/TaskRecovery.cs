@@ -44,14 +44,16 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     /// <summary>Whoever starts a guest again right after it died waits for the end of its task, instead of being refused.</summary>
     public async Task<ActivateVolumeReply> ActivateAsync(string reference, Func<Task<ActivateVolumeReply>> activate)
     {
-        for (var began = host.Clock.GetTimestamp(); ; await Task.Delay(2 * Often, host.Clock))
+        // The wait starts at the first refusal: before it, the task's host may have had to be fenced.
+        for (long? began = null; ; await Task.Delay(2 * Often, host.Clock))
         {
             try
             {
                 await RefuseInWorkAsync(reference);
                 return await activate();
             }
-            catch (Refusal marked) when (marked.Reason == LiveMarks.Busy && host.Clock.GetElapsedTime(began) < ActivationPatience)
+            catch (Refusal marked) when (marked.Reason == LiveMarks.Busy
+                && host.Clock.GetElapsedTime(began ??= host.Clock.GetTimestamp()) < ActivationPatience)
             {
                 tasks.HasMetMark = true;
             }

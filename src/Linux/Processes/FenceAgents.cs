@@ -22,12 +22,25 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     public bool Has(string host) => host == Path.GetFileName(host) && File.Exists(Path.Combine(folder, host));
 
     /// <exception cref="Refusal">The agent failed, or its file cannot be used.</exception>
-    public async Task<bool> IsOnAsync(string host) => await RunAsync(host, "status", 0, StatusOff) == 0;
+    public async Task<bool> IsOnAsync(string host) => (await RunAsync(host, "status", 0, StatusOff)).ExitCode == 0;
 
     /// <inheritdoc cref="IsOnAsync"/>
     public Task SwitchAsync(string host, bool on) => RunAsync(host, on ? "on" : "off", 0);
 
-    async Task<int> RunAsync(string host, string action, params int[] expected)
+    /// <summary>R40: a host behind a closed switch port keeps running, and would write again after <c>on</c>.</summary>
+    /// <remarks>Such agents declare that <c>on</c> runs automatically when a host joins. A script without metadata is accepted.</remarks>
+    /// <exception cref="Refusal">The agent cuts a fabric, or its file cannot be used.</exception>
+    public async Task RequirePowerAgentAsync(string host)
+    {
+        if (AutomaticUnfencing().IsMatch((await RunAsync(host, "metadata")).Output))
+        {
+            throw Refusal.Unsupported($"the fence agent of '{host}' cuts the host's access to the storage instead of its power, so its "
+                + $"guests would keep running. Name a power agent, such as fence_ipmilan, in {Path.Combine(folder, host)}.");
+        }
+    }
+
+    /// <param name="expected">The exit codes that are accepted; any, if there are none.</param>
+    async Task<(int ExitCode, string Output)> RunAsync(string host, string action, params int[] expected)
     {
         var (agent, options) = Read(Path.Combine(folder, host));
         var what = $"{agent} (action '{action}' for host '{host}')";
@@ -35,16 +48,16 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             $"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");
         using var process = ProcessRunner.Start([program], why => $"{what} cannot be started: {why}", "/", talks: true);
         var errors = new CapturedOutput(process.StandardError, MostCharacters);
-        _ = new CapturedOutput(process.StandardOutput, mostCharacters: 0);
+        var output = new CapturedOutput(process.StandardOutput, MostCharacters);
         _ = FeedAsync(process.StandardInput, string.Concat(options.Select(one => $"{one.Name}={one.Value}\n")) + $"action={action}\n");
         using var limit = new CancellationTokenSource(Limit, clock);
         if (!await process.WaitOrKillAsync(CancellationToken.None, limit.Token, () => process.Kill(entireProcessTree: true)))
         {
             throw Refusal.Unavailable($"{what} did not finish within {Limit.TotalSeconds:0} s and was killed.");
         }
-        if (expected.Contains(process.ExitCode))
+        if (expected is [] || expected.Contains(process.ExitCode))
         {
-            return process.ExitCode;
+            return (process.ExitCode, await output.AllAsync(clock, TimeSpan.FromSeconds(5)));
         }
         // Agents echo options that they do not know, so a misspelled name must not expose its value either.
         var said = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name)).OrderByDescending(one => one.Value.Length)
@@ -107,4 +120,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
 
     [GeneratedRegex("^(ip|ipaddr|ipport|port|plug|lanplus|cipher|delay|verbose|ssl.*|.*_timeout|.*_wait|retry_on)$")]
     private static partial Regex Harmless();
+
+    [GeneratedRegex("""<action(?=[^>]*\sname\s*=\s*["']on["'])[^>]*\s(automatic|on_target)\s*=\s*["'](1|true)["']""")]
+    private static partial Regex AutomaticUnfencing();
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>Whether this host, as SPM, could fence the others. Only the agents' <c>status</c> action is run.</summary>
+/// <summary>Whether this host, as SPM, could fence the others. Only the agents' <c>metadata</c> and <c>status</c> are run.</summary>
 static class FenceCheck
 {
     public static async Task<IReadOnlyList<Finding>> RunAsync(NodeOptions options, NodeClient node)
@@ -11,7 +11,7 @@ static class FenceCheck
             var covered = agents.Hosts;
             return covered is [] ? [] :
             [
-                .. await Task.WhenAll(covered.Select(host => TryAsync(host, agents.IsOnAsync))),
+                .. await Task.WhenAll(covered.Select(host => TryAsync(host, options.FenceDirectory))),
                 .. (await OtherHostsAsync(node)).Except(covered).Select(host => Finding.Wrong(
                     "fencing", $"'{host}' has no fence agent on this host. Create {Path.Combine(options.FenceDirectory, host)}")),
             ];
@@ -22,11 +22,13 @@ static class FenceCheck
         }
     }
 
-    static async Task<Finding> TryAsync(string host, Func<string, Task<bool>> isOn)
+    static async Task<Finding> TryAsync(string host, string folder)
     {
         try
         {
-            return Finding.Fine("fencing", $"the agent reports that '{host}' is {(await isOn(host) ? "on" : "off")}");
+            var agents = ThisHost.FenceAgents(folder);
+            await agents.RequirePowerAgentAsync(host);
+            return Finding.Fine("fencing", $"the agent reports that '{host}' is {(await agents.IsOnAsync(host) ? "on" : "off")}");
         }
         catch (Refusal failed)
         {

@@ -77,10 +77,10 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         }
         foreach (var snapshot in snapshots)
         {
-            if (await work.UsersAsync(snapshot) is [var host, ..])
+            if (await work.UsersAsync(snapshot) is [var host, ..] users)
             {
-                throw Refusal.Conflict($"volume {top.Name} was not deleted: its snapshot {snapshot.Name} is active on host id {host}. "
-                    + "Deactivate it there first.");
+                throw Refusal.Blocked($"volume {top.Name} was not deleted: its snapshot {snapshot.Name} is active on host id {host}. "
+                    + "Deactivate it there first.", users);
             }
         }
     }

@@ -8,7 +8,10 @@ static class LiveMarks
 
     /// <exception cref="Refusal">It has a mark.</exception>
     public static VolumeInfo Unmarked(VolumeInfo volume, string what) => volume.Mark is not { } mark ? volume
-        : throw new Refusal(RefusalCode.Conflict, $"volume {volume.Name} {what}: {Describe(mark)}.") { Reason = Busy };
+        : throw new Refusal(RefusalCode.Conflict, $"volume {volume.Name} {what}: {Describe(mark)}.")
+        {
+            Reason = Busy, BlockedBy = [mark.Host],
+        };
 
     public static string Describe(LiveMark mark) => mark switch
     {

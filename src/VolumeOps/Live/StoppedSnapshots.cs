@@ -39,10 +39,11 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
         using var locked = work.Locks.Take(newer.Append(snapshot).Select(layer => layer.Uuid));
         var disk = SnapshotList.Top(ImageWork.Expect(work.Find(chain[0].Name), asked.ExpectedGeneration), work.Volumes,
             "cannot be reverted");
-        if ((await work.UsersAsync(disk)).Count > 0)
+        if (await work.UsersAsync(disk) is [_, ..] users)
         {
-            throw Refusal.Conflict(
-                $"volume {disk.Name} cannot be reverted while it is active. Shut its guest down first, then run 'spm volume deactivate'.");
+            throw Refusal.Blocked(
+                $"volume {disk.Name} cannot be reverted while it is active. Shut its guest down first, then run 'spm volume deactivate'.",
+                users);
         }
         if (newer.Find(layer => work.ChildrenOf(layer).Count > 1) is { } shared)
         {

@@ -21,6 +21,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     /// <summary>The types of the requests that it answers.</summary>
     public IEnumerable<Type> Answered => parts.Handlers.Answered;
 
+    public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
+
     public abstract int VolumeCount { get; }
 
     public abstract IReadOnlyList<string> Warnings { get; }
@@ -101,9 +103,10 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         handlers = handlers
             .On<CreateVolumeRequest, VolumeReply>((asked, progress, stop) => CreateOnceAsync(asked, null, progress, stop))
             .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeOnceAsync(asked, progress))
-            .On(async (VolumeChange.Freeze asked) => Describe(await live.TakeSnapshotAsync(asked)))
-            .On(async (VolumeChange.Revert asked) => Describe(await live.RevertAsync(asked)))
-            .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) => Describe(await live.PullAsync(asked, progress)))
+            .On(async (VolumeChange.Freeze asked) => Describe(await Claims.RunAsync(() => live.TakeSnapshotAsync(asked))))
+            .On(async (VolumeChange.Revert asked) => Describe(await Claims.RunAsync(() => live.RevertAsync(asked))))
+            .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) =>
+                Describe(await Claims.RunAsync(() => live.PullAsync(asked, progress))))
             .On((RefreshVolumeRequest asked) => Task.FromResult(Describe(ImageResize.CheckPlanned(work, asked))))
             .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
@@ -162,7 +165,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
         async Task<VolumeReply> ChangeAsync(RequestId? id)
         {
-            var changed = await parts.Images.ChangeAsync(change, id, CancellationToken.None, progress);
+            var changed = await (change is VolumeChange.Describe or VolumeChange.Set ? DiskClaims.WithoutFencing : Claims)
+                .RunAsync(() => parts.Images.ChangeAsync(change, id, CancellationToken.None, progress));
             return change is VolumeChange.Describe ? Introduce(changed) : Describe(changed);
         }
     }

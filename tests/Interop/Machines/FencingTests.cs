@@ -35,13 +35,16 @@ public sealed class FencingTests : IDisposable
         (await b.TypeAsync($"qemu-io -f qcow2 'nbd+unix://?socket={socket}' -c 'write -P 7 0 1M'")).Succeeded();
         (await a.TypeAsync($"spm host fence hostb --yes {AtA}")).Refused("no fence agent", "confirm-dead hostb");
 
+        await ConfigureAsync(a, "agent=fence_scsi");
+        (await a.TypeAsync($"spm host fence hostb --yes {AtA}")).Refused("instead of its power");
+
         // Only the node hangs: its machine still accepts connections.
         await ConfigureAsync(a, SimulatedBmc.Options.Replace(SimulatedBmc.Password, "wrong-password", StringComparison.Ordinal));
         (await b.TypeAsync("kill -STOP $(pidof spm)")).Succeeded();
         await RefusedUntilAsync(a, "its machine answers");
 
         await b.PlugAsync(false);
-        await RefusedUntilAsync(a, "fencing 'hostb' (host id 2) failed");
+        await RefusedUntilAsync(a, "(action 'off' for host 'hostb') exited with");
         Assert.Empty(bmc.Switched);
 
         await ConfigureAsync(a, SimulatedBmc.Options);

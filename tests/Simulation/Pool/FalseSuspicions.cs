@@ -37,7 +37,7 @@ internal sealed class FalseSuspicions(PoolWorld world, TimeSpan until)
     {
         try
         {
-            await host.Activator!.ActivateAsync(volume, readOnly: false);
+            await host.ActivateAsync(volume);
         }
         catch (Exception refused) when (refused is Contracts.Refusal or IOException)
         {

@@ -223,7 +223,7 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
         if (host.Pool is { } pool)
         {
             world.Book.Deleting(volume);
-            await pool.AskAsync(new DeleteVolumeRequest(volume, unanswered[volume].Request));
+            await host.NeedingDiskAsync(() => pool.AskAsync(new DeleteVolumeRequest(volume, unanswered[volume].Request)));
             Acknowledge(host, volume, token, () =>
             {
                 unanswered.Remove(volume);
@@ -236,7 +236,7 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
     {
         if (host.Node is { } node && node.Membership.IsValid)
         {
-            await host.Activator!.ActivateAsync(volume, readOnly: false);
+            await host.ActivateAsync(volume);
         }
     }
 

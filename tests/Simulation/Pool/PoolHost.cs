@@ -105,6 +105,28 @@ internal sealed class PoolHost
     /// Of its present life.
     public VolumeActivator? Activator { get; private set; }
 
+    private DiskClaims Claims { get; set; } = DiskClaims.WithoutFencing;
+
+    /// <summary>Activates a volume for writing, as a user does.</summary>
+    public Task ActivateAsync(string volume) =>
+        NeedingDiskAsync(() => Claims.RunAsync(() => Activator!.ActivateAsync(volume, readOnly: false)));
+
+    /// <summary>C12: how many requests that need a disk are running in this process.</summary>
+    public int DiskRequests { get; private set; }
+
+    public async Task NeedingDiskAsync(Func<Task> request)
+    {
+        DiskRequests++;
+        try
+        {
+            await request();
+        }
+        finally
+        {
+            DiskRequests--;
+        }
+    }
+
     public bool Serves(string volume) => IsUp && Activator?.Find(Guid.Parse(volume)) is not null;
 
     public bool IsMetadata(long offset) => world.Metadata.IsMetadata(offset);
@@ -134,7 +156,7 @@ internal sealed class PoolHost
             return;
         }
 
-        (stopping, waitedForFormerLife, IsOff) = (new CancellationTokenSource(), false, false);
+        (stopping, waitedForFormerLife, IsOff, DiskRequests) = (new CancellationTokenSource(), false, false, 0);
         var life = process = new SimProcess(world.Scheduler);
         life.Post(() => Observe(life, stopping.Token));
     }
@@ -250,11 +272,9 @@ internal sealed class PoolHost
         var membership = new Membership(domain, identity, OwnTiming ?? domain.Timing, clock, world.Choice, guard: guard);
         HostNode? node = null;
         // Only the SPM's own host gets another one fenced here; the others learn of it from the metadata.
-        var fences = new FenceRequests(membership, () => node!.Leader(), (_, _) => throw Refusal.NotFound("no route"), clock, Log);
-        var maps = new ActivationMaps(domain, Id, identity.MapOwner)
-        {
-            TryFence = world.Options.IsQuick ? fences.TryAsync : _ => Task.FromResult(false),
-        };
+        var fences = new FenceRequests(
+            domain, membership, () => node!.Leader(), (_, _) => throw Refusal.NotFound("no route"), clock, Log);
+        var maps = new ActivationMaps(domain, Id, identity.MapOwner);
         using var meter = new Meter("simulation");
         var extent = domain.Group.ExtentSizeBytes;
         var policy = GrowthPolicy.Default with { ExtentBytes = extent, MinimumChunkBytes = extent, MinimumWatermarkBytes = extent / 2 };
@@ -275,6 +295,7 @@ internal sealed class PoolHost
             new PoolCounters(), Log)
         {
             Power = new SimFence(world, this, clock),
+            Claims = Claims = world.Options.IsQuick ? new DiskClaims(fences.TryAsync) : DiskClaims.WithoutFencing,
         };
         node = Node = new HostNode(membership, volumes, guestService, clock, Log)
         {

@@ -88,6 +88,11 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>Whatever a fault of the past still has in mind.</summary>
     public bool VotesHold { get; set; }
 
+    /// <summary>What the fence agents do; null for a random choice each time.</summary>
+    public AgentBehavior? Agent { get; set; }
+
+    public List<string> AgentActions { get; } = [];
+
     public StrayIo Stray { get; }
 
     /// <summary>When metadata was last read or written by one of ours.</summary>

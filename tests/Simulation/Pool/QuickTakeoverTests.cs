@@ -1,13 +1,11 @@
 using OvirtSpm.Contracts;
+using static OvirtSpm.Simulation.Pool.FailoverScenario;
 
 namespace OvirtSpm.Simulation.Pool;
 
 /// <summary>Failover at the default timeouts, on the simulation's clock.</summary>
 public sealed class QuickTakeoverTests
 {
-    private static readonly PoolOptions Proven = new(3, IoTimeoutSeconds: 10, WatchdogTimeoutSeconds: 60) { HasWatchdog = true };
-    private static readonly PoolOptions Quick = Proven with { IsQuick = true };
-
     public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
     [Theory]
@@ -148,11 +146,10 @@ public sealed class QuickTakeoverTests
         Assert.Null(Try(world, victim, () => victim.Activator!.ActivateAsync(volume, readOnly: false)));
         ((Action)(isOff ? victim.Reset : victim.Kill))();
         world.RunFor(Seconds(55));
-        Assert.NotNull(Try(world, spm, () => spm.Activator!.ActivateAsync(volume, readOnly: false)));
+        world.Agent = AgentBehavior.Works;
+        Assert.NotNull(Try(world, spm, () => spm.ActivateAsync(volume)));
         world.RunFor(Seconds(46));
-        // The simulated agent fails or lies one time in three.
-        var attempts = Enumerable.Range(0, 10).Select(_ => Try(world, spm, () => spm.Activator!.ActivateAsync(volume, readOnly: false)));
-        Assert.Equal((isOff, isOff ? 1 : 0), (attempts.Any(refusal => refusal is null), world.Stats.Fencings));
+        Assert.Equal((isOff, isOff ? 1 : 0), (Try(world, spm, () => spm.ActivateAsync(volume)) is null, world.Stats.Fencings));
     }
 
     [Fact]
@@ -163,52 +160,11 @@ public sealed class QuickTakeoverTests
         var victim = world.Hosts.First(host => host != spm);
         victim.Reset();
         Task? fencing = null;
-        // The simulated agent fails or lies one time in three.
-        while (world.Stats.Fencings == 0)
-        {
-            fencing = null;
-            spm.Post(() => fencing = spm.Pool!.AskAsync(new FenceHostRequest { Host = $"{victim.Id}", Force = true }));
-            world.RunUntil(w => w.Stats.Fencings > 0 || fencing is { IsCompleted: true }, Seconds(60), "the agent");
-        }
+        world.Agent = AgentBehavior.Works;
+        spm.Post(() => fencing = FenceAsync(spm, victim));
+        world.RunUntil(w => w.Stats.Fencings > 0, Seconds(60), "the agent");
         spm.LeadingTerm!.Fence.Close("the term ends");
         Assert.Contains("was powered off", Try(world, spm, () => fencing!)!.Message, StringComparison.Ordinal);
         world.RunUntil(_ => victim.IsUp, Seconds(3), "the host's next boot");
     }
-
-    private static PoolWorld Settled(PoolOptions options, ulong seed, bool isBusy = true)
-    {
-        var world = new PoolWorld(options, seed);
-        world.RunUntil(IsFull, Seconds(60), "an SPM");
-        world.RunFor(Seconds(25) + TimeSpan.FromMilliseconds(world.Choice.Pick(20_500, "into the renewal interval")));
-        if (isBusy)
-        {
-            new PoolClient(world, volumes: 4, meanMilliseconds: 200).Begin();
-            world.RunUntil(w => w.Acknowledgements > 10, Seconds(60), "the first extends");
-        }
-        return world;
-    }
-
-    /// <summary>An extend is committed within so many seconds from now.</summary>
-    private static void Serves(PoolWorld world, int within)
-    {
-        var (volume, began) = (MetadataCheck.VolumesOf(world.Group).MinBy(lv => lv.SizeBytes)!, world.Scheduler.Now);
-        world.RunUntil(w => w.Leader is not null, Seconds(within), "an SPM");
-        Assert.Null(Ask(world, new ExtendVolumeRequest(volume.SizeBytes + 1, null, null, null) { Volume = volume.Name }));
-        Assert.InRange(world.Scheduler.Now - began, TimeSpan.Zero, Seconds(within));
-    }
-
-    private static Refusal? Ask<TReply>(PoolWorld world, IPoolRequest<TReply> request) =>
-        Try(world, world.Leader!, () => world.Leader!.Pool!.AskAsync(request));
-
-    private static Refusal? Try(PoolWorld world, PoolHost host, Func<Task> act)
-    {
-        Task? running = null;
-        host.Post(() => running = act());
-        world.RunUntil(_ => running is { IsCompleted: true }, Seconds(60), "an answer");
-        return running!.IsCompletedSuccessfully ? null : Assert.IsType<Refusal>(running.Exception!.InnerException);
-    }
-
-    private static bool IsFull(PoolWorld world) => world.Leader?.LeadingTerm is { Fence.Deposed: null };
-
-    private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
 }

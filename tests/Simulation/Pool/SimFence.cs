@@ -5,14 +5,18 @@ using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Pool;
 
+internal enum AgentBehavior { Fails, Lies, Works, LeavesOff }
+
 /// <summary>One host's fence agent, which takes its time, sometimes fails, and sometimes reports what it did not do.</summary>
-/// <remarks>C12: it is never asked to power off a machine that answers.</remarks>
+/// <remarks>C12: it is never asked to power off a machine that answers, or without a request that needs a disk.</remarks>
 internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clock) : IHostFence
 {
     private HostSign lastSign;
-    private bool hasLied;
+    private bool hasLied, hasCutPower;
 
     public bool Covers(HostRecord host) => true;
+
+    public Task CheckAsync(HostRecord host) => Task.CompletedTask;
 
     public Task<HostSign> ProbeAsync(HostRecord host)
     {
@@ -33,23 +37,36 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
             world.Fail($"C12, R38: host {owner.Id} fences host {host.Host}, whose machine answers");
         }
 
-        await Pause.ForAsync(TimeSpan.FromMilliseconds(1 + world.Choice.Pick(3000, "the agent takes")), clock, CancellationToken.None);
-        switch (world.Choice.Pick(6, "the agent's behavior"))
+        if (owner.DiskRequests == 0)
         {
-            case 0:
+            world.Fail($"C12, R38: host {owner.Id} fences host {host.Host} although no request needs a disk");
+        }
+
+        world.AgentActions.Add("off");
+        await Pause.ForAsync(TimeSpan.FromMilliseconds(1 + world.Choice.Pick(3000, "the agent takes")), clock, CancellationToken.None);
+        switch (world.Agent ?? (AgentBehavior)Math.Min(2, world.Choice.Pick(6, "the agent's behavior")))
+        {
+            case AgentBehavior.Fails:
                 throw Refusal.Unavailable("the fence agent failed.");
-            case 1:
+            case AgentBehavior.Lies:
                 hasLied = true;
                 return;
         }
 
         world.Stats.Fencings++;
+        hasCutPower = true;
         world.Hosts[host.Host - 1].Reset();
     }
 
     public Task UnfenceAsync(HostRecord host)
     {
-        world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(2));
+        world.AgentActions.Add("on");
+        if (hasCutPower && world.Agent != AgentBehavior.LeavesOff)
+        {
+            world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(2));
+        }
+
+        hasCutPower = false;
         return Task.CompletedTask;
     }
 }

@@ -55,6 +55,18 @@ public sealed class FenceAgentsTests : IDisposable
         Assert.False(agents.Has("../fence/b"));
     }
 
+    [Theory]
+    [InlineData("""echo '<action name="on" automatic="1"/>'""", false)]
+    [InlineData("""echo "<action on_target='1' name='on'/>" """, false)]
+    [InlineData("""echo '<action name="on" automatic="0"/><action name="off" automatic="1"/>'""", true)]
+    [InlineData("echo unknown action; exit 1", true)]
+    public async Task An_agent_that_cuts_a_fabric_is_refused(string script, bool isAccepted)
+    {
+        var refusal = await Record.ExceptionAsync(() => Configure($"note $(cat); {script}", "").RequirePowerAgentAsync("b"));
+        Assert.Equal(isAccepted ? null : RefusalCode.Unsupported, ((Refusal?)refusal)?.Code);
+        Assert.Equal(["action=metadata"], scripts.Noted);
+    }
+
     [Fact]
     public async Task An_agent_that_hangs_is_killed()
     {

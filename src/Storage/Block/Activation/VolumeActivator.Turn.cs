@@ -46,10 +46,10 @@ sealed partial class VolumeActivator
         }
     }
 
-    public async Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume, bool toWrite = false) =>
+    public async Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) =>
         (Find(volume)?.Slot ?? (await LunReader.ViewAsync(domain, $"{volume}")).Find($"{volume}").Tags.Slot) is not { } slot ? [] :
         [
-            .. (await maps.ReadAllAsync(table => toWrite ? table.OtherWriters(slot, maps.HostId) : [])).UsersOf(slot)
+            .. (await maps.ReadAllAsync()).UsersOf(slot)
                 .Where(user => user.Host != maps.HostId && user.Use != SlotUse.Working)
                 .Select(user => (user.Host, user.Use != SlotUse.ReadOnly)),
         ];

@@ -154,18 +154,18 @@ sealed partial class VolumeActivator(
             // R10: keeps others away like a writer's entry. But a node that is killed before it has looked at their maps was never entitled
             // to write, and must not be when it starts again and cannot read one of them.
             await maps.SetAsync(slot, readOnly ? ActivationMode.ReadOnly : ActivationMode.Working, generation);
-            var others = (await maps.ReadAllAsync(table => readOnly ? [] : table.OtherWriters(slot, maps.HostId)))
-                .OtherWriters(slot, maps.HostId);
+            var others = (await maps.ReadAllAsync()).OtherWriters(slot, maps.HostId);
             if (others.Where(other => other.Use == SlotUse.Working).ToList() is [var worker, ..])
             {
-                throw Refusal.Conflict($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when that is done.");
+                throw Refusal.Blocked($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when that "
+                    + $"is done. If that host is dead, run 'spm host confirm-dead {worker.Host}'.", SlotUser.Fenceable(others));
             }
             if (!readOnly && others is [var other, ..])
             {
                 var name = KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
-                throw Refusal.Conflict(other.Use == SlotUse.Unreadable
+                throw Refusal.Blocked(other.Use == SlotUse.Unreadable
                     ? $"the activation map of {name} cannot be read, so volume {volume.Name} is assumed to be active there."
-                    : $"volume {volume.Name} is active for writing on {name}; deactivate it there first.");
+                    : $"volume {volume.Name} is active for writing on {name}; deactivate it there first.", SlotUser.Fenceable(others));
             }
             var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);
             var now = GuestDisk.Usable(view.Find(volume.Name), readOnly, view.Volumes);

@@ -61,9 +61,6 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>R38: has a silent host fenced, and says whether it is.</summary>
-    public Func<int, Task<bool>> TryFence { get; init; } = _ => Task.FromResult(false);
-
     /// <summary>R40: the metadata says that this boot is over, so other hosts disregard its entries.</summary>
     public bool IsFenced(VolumeGroup group) => group.Tags.Contains(new FencedBoot(hostId, self.BootId).Tag);
 
@@ -79,23 +76,6 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 
     public async Task<ActivationTable> ReadAllAsync() =>
         (last = await ReadStoredAsync(domain, last)).Without(FencedBoot.In(domain.Latest.Tags));
-
-    /// <summary>As <see cref="ReadAllAsync()"/>, after silent hosts that are in the caller's way have been fenced.</summary>
-    public async Task<ActivationTable> ReadAllAsync(Func<ActivationTable, IEnumerable<SlotUser>> inTheWay)
-    {
-        var (table, isFreed) = (await ReadAllAsync(), false);
-        var others = inTheWay(table).Where(user => user.Host != hostId && user.Use != SlotUse.Unreadable);
-        foreach (var host in others.Select(user => user.Host).Distinct())
-        {
-            isFreed |= await TryFence(host);
-        }
-        if (!isFreed)
-        {
-            return table;
-        }
-        await domain.ReadMetadataAsync();
-        return await ReadAllAsync();
-    }
 
     /// <summary>For whoever writes none of them.</summary>
     public static async Task<ActivationTable> ReadAllAsync(PoolDomain domain) =>

@@ -7,14 +7,18 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>R38: asks the SPM to fence a host whose activations are in the way.</summary>
 /// <param name="ask">Sends a request to the SPM at a URL.</param>
 sealed class FenceRequests(
-    Membership membership, Func<LeaderRoute> leader, Func<string, FenceHostRequest, Task> ask, TimeProvider clock, ILogger log)
+    PoolDomain domain, Membership membership, Func<LeaderRoute> leader, Func<string, FenceHostRequest, Task> ask, TimeProvider clock,
+    ILogger log)
 {
+    string? lastLogged;
+
     /// <returns>True if that host is fenced.</returns>
     public async Task<bool> TryAsync(int host)
     {
         // The SPM decides. This only saves it a request for every conflict with a healthy host.
-        if (membership.Keeper?.Hosts.Find(host) is not { State: not HostState.Free } seen
-            || clock.GetElapsedTime(0) - seen.Since <= membership.Timing.Expiry)
+        if (host == membership.Identity.HostId || membership.Keeper?.Hosts.Find(host) is not { State: not HostState.Free } seen
+            || clock.GetElapsedTime(0) - seen.Since <= membership.Timing.Expiry
+            || !(await ActivationMaps.ReadAllAsync(domain)).Of(host).Active().Any())
         {
             return false;
         }
@@ -27,11 +31,13 @@ sealed class FenceRequests(
                 LeaderRoute.There there => ask(there.Url, request),
                 var nobody => throw Refusal.Unavailable(((LeaderRoute.Nobody)nobody).Why),
             });
+            await domain.ReadMetadataAsync();
             return true;
         }
         catch (Refusal refused)
         {
-            log.Tell(refused.Code == RefusalCode.NotFound ? LogLevel.Debug : LogLevel.Warning, refused.Message);
+            var isRepeated = Interlocked.Exchange(ref lastLogged, refused.Message) == refused.Message;
+            log.Tell(isRepeated || refused.Code == RefusalCode.NotFound ? LogLevel.Debug : LogLevel.Warning, refused.Message);
             return false;
         }
     }

@@ -12,6 +12,8 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 
     public bool Covers(HostRecord host) => host.Url.Length > 0 && agents.Has(host.Name);
 
+    public Task CheckAsync(HostRecord host) => agents.RequirePowerAgentAsync(host.Name);
+
     public async Task<HostSign> ProbeAsync(HostRecord host)
     {
         try

@@ -26,6 +26,8 @@ sealed class VolumeGroupHost(
     /// <summary>Null where no host can be fenced.</summary>
     public IHostFence? Power { get; init; }
 
+    public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
+
     /// <inheritdoc cref="AliasLookup.ResolveAsync"/>
     public Func<string, Task<string>> Resolve { get; init; } = Task.FromResult;
 
@@ -37,7 +39,7 @@ sealed class VolumeGroupHost(
 
     public PoolCounters Counters => counters;
 
-    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains);
+    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains) { Claims = Claims };
 
     public RequestHandlers Reading => field ??= LunReader.HandlersOf(() => LunReader.ViewAsync(domain), () => Task.FromResult(domain), () => domain.Lun)
         .On((DeviceViewRequest asked) => ViewAsync(null, asked))
@@ -63,7 +65,10 @@ sealed class VolumeGroupHost(
 
     public ILeadingPool PoolOf(ITerm term) =>
         new BlockStoragePool(
-            (SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync);
+            (SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync)
+        {
+            Claims = Claims,
+        };
 
     public async Task RestoreAsync()
     {
@@ -94,8 +99,9 @@ sealed class VolumeGroupHost(
 
     public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
 
-    public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
-        await Chains.ActivateAsync(await Resolve(reference), readOnly, exclusive);
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
+        (readOnly ? DiskClaims.WithoutFencing : Claims).RunAsync(async () =>
+            await Chains.ActivateAsync(await Resolve(reference), readOnly, exclusive));
 
     public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
     {

@@ -20,7 +20,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);
 
-    public Task<IReadOnlyList<(int Host, bool Writes)>> RivalsAsync(Guid volume) => activator.OtherUsersAsync(volume, toWrite: true);
+    public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
 
     public Task<IReadOnlyList<Guid>> DisksAsync() => chains.DisksAsync();
 
@@ -41,7 +41,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
     }
 
     public Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route) =>
-        chains.ActivateAsync($"{volume}", readOnly || incoming, incoming: incoming, route: route);
+        (readOnly || incoming ? DiskClaims.WithoutFencing : Claims).RunAsync(() =>
+            chains.ActivateAsync($"{volume}", readOnly || incoming, incoming: incoming, route: route));
 
     public Task<ActivateVolumeReply> StandByAsync(string reference) => chains.ActivateAsync(reference, readOnly: true, incoming: true);
 

@@ -20,8 +20,8 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>Wires what a node on a volume group has: volumes served or mapped, and grown by the SPM.</summary>
 static class VolumeGroupParts
 {
-    /// <summary>An agent is run three times.</summary>
-    static readonly TimeSpan FenceLimit = 3 * FenceAgents.Limit;
+    /// <summary>An agent is run four times.</summary>
+    static readonly TimeSpan FenceLimit = 4 * FenceAgents.Limit;
 
     static readonly TimeSpan ViewLimit = TimeSpan.FromSeconds(15);
 
@@ -34,10 +34,10 @@ static class VolumeGroupParts
         var members = new MemberClients(FenceLimit, node.Peers.Members, options.InsecureListen);
         var viewers = new MemberClients(ViewLimit, node.Peers.Members, options.InsecureListen);
         var fences = new FenceRequests(
-            membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
+            domain, membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
         {
-            IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false, TryFence = fences.TryAsync,
+            IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false,
         };
         var policy = GrowthPolicy.Default with { ExtentBytes = domain.Group.ExtentSizeBytes, MinimumChunkBytes = domain.Group.ExtentSizeBytes, MinimumWatermarkBytes = domain.Group.ExtentSizeBytes / 2 };
         VolumeActivator? activator = null;
@@ -70,7 +70,7 @@ static class VolumeGroupParts
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
             Counters(node, domain, space), log)
         {
-            Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members),
+            Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members), Claims = new(fences.TryAsync),
             AskHost = (url, request) => viewers.At(url).AskAsync(request),
             Resolve = new AliasLookup(domain, node.Leader, new(AliasLookup.Limit, node.Peers.Members, options.InsecureListen)).ResolveAsync,
         };

@@ -24,6 +24,7 @@ sealed class BlockStoragePool : LeadingPool
     readonly VolumeRemoval removal;
     readonly VolumeGroupWork work;
     readonly DiskRemoval disks;
+    readonly HostFencing fencing;
     readonly ILogger log;
     readonly TimeProvider clock;
     readonly SemaphoreSlim changingDevices = new(1);
@@ -57,7 +58,7 @@ sealed class BlockStoragePool : LeadingPool
         ];
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
-        var fencing = new HostFencing(term, membership, power, counters, clock);
+        fencing = new HostFencing(term, membership, power, counters, clock);
         var hosts = new HostRemoval(membership, term.Fence, async host => !(await StoredActivations.ReadAsync(term.Domain, host)).IsIdle);
         var scratch = new ScratchExtents(term, maps, () => membership.Generation, removal, choice, clock, membership.Identity.Name);
         var trim = new FreeSpaceTrim(term, scratch, imager);
@@ -86,10 +87,15 @@ sealed class BlockStoragePool : LeadingPool
     /// <summary>Asked for every second, and costs a walk over all volumes.</summary>
     public override IReadOnlyList<string> Warnings =>
         (warnings is { } last && clock.GetElapsedTime(last.At) < WarningsLast ? last
-        : warnings = new(clock.GetTimestamp(), VolumeWarnings.Of(term.Volumes.View().Volumes, SlotGeometry.MaximumVolumes))).Texts;
+        : warnings = new(clock.GetTimestamp(),
+            [.. VolumeWarnings.Of(term.Volumes.View().Volumes, SlotGeometry.MaximumVolumes), .. fencing.Warnings])).Texts;
 
-    public override Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name) =>
-        new DeadHost(term, membership, log).ConfirmAsync(hosts, name);
+    public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
+    {
+        var reply = await new DeadHost(term, membership, log).ConfirmAsync(hosts, name);
+        await fencing.ClearAttemptsAsync(reply.HostId);
+        return reply;
+    }
 
     public override Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change) => SpaceSetting.SetTimeoutsAsync(term, change);
 
@@ -124,7 +130,7 @@ sealed class BlockStoragePool : LeadingPool
 
     Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest request, IProgress<double>? progress, CancellationToken stop) =>
         Requests.AskAsync(
-        request.Request, OperationKind.Remove, id => disks.DeleteAsync(request, id, progress),
+        request.Request, OperationKind.Remove, id => Claims.RunAsync(() => disks.DeleteAsync(request, id, progress)),
         volume => Task.FromResult(new DeleteVolumeReply(volume.ToString(), 0, term.Volumes.Group.Seqno)));
 
     async Task<T> ChangeDevicesAsync<T>(Func<Task<T>> change)

@@ -8,7 +8,16 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
 {
     readonly SemaphoreSlim turn = new(1);
 
+    /// <summary>When the last attempt on each host id failed. Guarded by <see cref="turn"/>.</summary>
+    readonly Dictionary<int, TimeSpan> failedAt = [];
+
     TimeSpan Now => clock.GetElapsedTime(0);
+
+    public IEnumerable<string> Warnings =>
+        from tried in FenceAttempts.In(term.Volumes.Group.Tags)
+        where membership.Keeper?.Hosts.Find(tried.Host) is { State: not HostState.Free } seen && seen.Generation == tried.Generation
+        select $"fencing of {KnownHost.Call(tried.Host, membership.RecordOf(tried.Host, tried.Generation)?.Name)} has not succeeded"
+            + $"{(tried.Count >= FenceAttempts.Limit ? ", and is not repeated automatically" : " yet")}. {Advice(tried.Host)}";
 
     public async Task<FenceHostReply> FenceAsync(FenceHostRequest request)
     {
@@ -31,12 +40,47 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
                 throw Refusal.NotFound($"the SPM, '{membership.Identity.Name}', has no fence agent for {host}. Configure one on every "
                     + $"host, or power that host off yourself and run 'spm host confirm-dead {host.Name}'.");
             }
-            await (request.Force ? Task.CompletedTask : RefuseUnlessSilentAsync(host, power));
-            return await PowerOffAsync(host, power);
+            if (!request.Force)
+            {
+                RefuseRepetition(host);
+                await RefuseUnlessSilentAsync(host, power);
+            }
+            return await AttemptAsync(host, power);
         }
         finally
         {
             turn.Release();
+        }
+    }
+
+    /// <summary>Withdraws the warning about a host that an operator has confirmed dead.</summary>
+    public Task ClearAttemptsAsync(int host) => AttemptTags(term.Volumes.Group.Tags, host) is [] ? Task.CompletedTask
+        : term.Worker.SubmitAsync($"confirm host id {host} dead", draft => draft.ChangeVgTags(AttemptTags(draft.Tags, host), []));
+
+    static string Advice(int host) => "See 'spm events --kind fence-failed', and check that the agent has left no other machine off. "
+        + $"Then correct the agent and run 'spm host fence {host}', or power the host off and run 'spm host confirm-dead {host}'";
+
+    static string[] AttemptTags(IEnumerable<string> tags, int host) =>
+        [.. FenceAttempts.In(tags).Where(tried => tried.Host == host).Select(tried => tried.Tag)];
+
+    int AttemptsOn(KnownHost host) => FenceAttempts.In(term.Volumes.Group.Tags)
+        .FirstOrDefault(tried => (tried.Host, tried.Generation) == (host.Id, host.View.Generation)).Count;
+
+    Task RecordAttemptsAsync(KnownHost host, int count) => term.CommitAsync(
+        $"try to fence host id {host.Id}", $"{host} is not fenced",
+        draft => draft.ReplaceVgTags(AttemptTags(draft.Tags, host.Id), [new FenceAttempts(host.Id, host.View.Generation, count).Tag]));
+
+    /// <summary>R39: each attempt may power-cycle the wrong machine.</summary>
+    void RefuseRepetition(KnownHost host)
+    {
+        if (AttemptsOn(host) >= FenceAttempts.Limit)
+        {
+            throw Refusal.Conflict($"{host} is not fenced automatically, because fencing it has failed. {Advice(host.Id)}.");
+        }
+        if (failedAt.TryGetValue(host.Id, out var last) && Now - last < membership.Timing.Expiry)
+        {
+            throw Refusal.Conflict(
+                $"{host} is not fenced: the last attempt failed less than {membership.Timing.Expiry.TotalSeconds:0} s ago.");
         }
     }
 
@@ -59,39 +103,56 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
-    async Task<FenceHostReply> PowerOffAsync(KnownHost host, IHostFence fence)
+    async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence)
+    {
+        FenceHostReply reply;
+        try
+        {
+            await fence.CheckAsync(host.Record!);
+            reply = await PowerCycleAsync(host, fence);
+        }
+        catch (Refusal failed)
+        {
+            failedAt[host.Id] = Now;
+            counters.Fenced(false, $"fencing {host} failed, and its volumes stay blocked: {failed.Message}");
+            throw;
+        }
+        counters.Fenced(true, $"{host} was fenced; volumes released: {reply.Volumes}{(reply.Problem is { } why ? $". {why}" : "")}");
+        await term.Domain.ReadMetadataAsync();
+        return reply;
+    }
+
+    async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence)
     {
         // R39: read before the power goes, so every boot found here is over afterwards.
         var (record, map) = (host.Record!, await StoredActivations.ReadAsync(term.Domain, host.Id));
         var boots = map.ForeignOwners(default).Where(owner => owner.MachineId == record.MachineId).Select(owner => owner.BootId)
             .Append(record.BootId).Distinct().Select(boot => new FencedBoot(host.Id, boot).Tag).ToList();
-        if (!term.Fence.MayWrite())
-        {
-            throw Refusal.NotLeader($"{host} is not fenced: this host is no longer the SPM. Try again.");
-        }
+        // Recorded first, because the agent may power off this very host. The commit also confirms the term.
+        await RecordAttemptsAsync(host, AttemptsOn(host) + 1);
+        Refusal? failure = null;
         string? staysOff;
         try
         {
             await fence.FenceAsync(record);
             await RefuseSignsOfLifeAsync(host, fence);
-            var result = await term.Worker.SubmitAsync($"fence host id {host.Id}", draft =>
-                draft.ReplaceVgTags([.. FencedBoot.In(draft.Tags).Where(old => old.Host == host.Id).Select(old => old.Tag)], boots));
-            // Also without the tag: the next boot then clears the host's entries itself.
-            staysOff = await PowerOnAsync(record, fence);
-            if (result is not PoolResult.Done)
+            await term.CommitAsync($"fence host id {host.Id}", $"{host} was powered off, but its volumes were not released", draft =>
             {
-                throw PoolRefusals.Of(result, $"{host} was powered off, but its volumes were not released", term.Volumes.Group);
-            }
+                var earlierBoots = FencedBoot.In(draft.Tags).Where(old => old.Host == host.Id).Select(old => old.Tag);
+                return draft.ReplaceVgTags([.. earlierBoots, .. AttemptTags(draft.Tags, host.Id)], boots);
+            });
         }
         catch (Refusal failed)
         {
-            counters.Fenced(false, $"fencing {host} failed, and its volumes stay blocked: {failed.Message}");
-            throw;
+            failure = failed;
         }
-        var reply = new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff };
-        counters.Fenced(true, $"{host} was fenced; volumes released: {reply.Volumes}{(reply.Problem is { } why ? $". {why}" : "")}");
-        await term.Domain.ReadMetadataAsync();
-        return reply;
+        finally
+        {
+            // R39: an agent that failed may still have cut the power, possibly of another machine.
+            staysOff = await PowerOnAsync(record, fence);
+        }
+        return failure is null ? new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff }
+            : throw (staysOff is null ? failure : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}"));
     }
 
     /// <returns>Why the host stays off; null if it was powered on.</returns>
@@ -120,6 +181,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             : before is null || await keeper.PeekAsync(host.Id) != before ? "its host id has changed since, or cannot be read" : null;
         if (sign is not null)
         {
+            await RecordAttemptsAsync(host, FenceAttempts.Limit);
             throw Refusal.Conflict($"the fence agent reports that {host} is off, but {sign}. Check which machine the agent controls.");
         }
     }

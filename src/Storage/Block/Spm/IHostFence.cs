@@ -18,6 +18,10 @@ interface IHostFence
     /// <summary>Whether this host has the means to fence that one.</summary>
     bool Covers(HostRecord host);
 
+    /// <summary>Checks the configuration without changing the host's state.</summary>
+    /// <exception cref="Refusal">The host cannot be fenced safely.</exception>
+    Task CheckAsync(HostRecord host);
+
     Task<HostSign> ProbeAsync(HostRecord host);
 
     /// <summary>Returns when no write of the host's current boot can be issued any more.</summary>

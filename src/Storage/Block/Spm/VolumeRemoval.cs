@@ -59,7 +59,7 @@ sealed class VolumeRemoval(
             term.Domain.Devices.Require(term.Volumes.Group, volume.Name);
         }
         var id = IdOf(volume);
-        await RefuseWhenUsedAsync(volume);
+        await RefuseWhenUsedAsync(volume, isFirstCheck: true);
         var operation = term.Journal.Begin(wipe || discard ? OperationKind.RemoveWiped : OperationKind.Remove, request, volume.Uuid);
         try
         {
@@ -129,11 +129,12 @@ sealed class VolumeRemoval(
     public async Task<DeleteVolumeReply> RemoveLeftoverAsync(VolumeInfo volume, RequestId? request = null)
     {
         var id = IdOf(volume);
-        await RefuseWhenUsedAsync(volume);
+        await RefuseWhenUsedAsync(volume, isFirstCheck: true);
         return await RemoveAsync(volume, id, request);
     }
 
-    async Task RefuseWhenUsedAsync(VolumeInfo volume)
+    /// <param name="isFirstCheck">R24: the journal does not know the request yet, so it can be repeated after a fence.</param>
+    async Task RefuseWhenUsedAsync(VolumeInfo volume, bool isFirstCheck = false)
     {
         if (volume.Tags.Slot is not { } slot)
         {
@@ -145,12 +146,12 @@ sealed class VolumeRemoval(
             throw Refusal.Conflict(
                 $"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. Add the tag again (lvchange --addtag MD_n), then delete it.");
         }
-        var users = (await maps.ReadAllAsync(table => table.UsersOf(slot))).UsersOf(slot);
+        var users = (await maps.ReadAllAsync()).UsersOf(slot);
         if (users.Count > 0)
         {
-            throw Refusal.Conflict(
+            throw Refusal.Blocked(
                 $"volume {volume.Name} cannot be deleted: {string.Join(", ", await Task.WhenAll(users.Select(SayAsync)))}. " +
-                "Deactivate it there first.");
+                "Deactivate it there first.", isFirstCheck ? SlotUser.Fenceable(users) : []);
         }
     }
 

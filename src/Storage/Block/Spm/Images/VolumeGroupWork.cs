@@ -28,14 +28,15 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
                 holds.Add(await SlotHold.TryTakeAsync(maps, slot, generation)
                     ?? throw Refusal.Conflict($"volume {volume.Name} is in use on the SPM's host; deactivate it first."));
             }
-            var table = await maps.ReadAllAsync(all => volumes.SelectMany(volume => all.UsersOf(volume.Tags.Slot!.Value)));
+            var table = await maps.ReadAllAsync();
             foreach (var volume in volumes)
             {
-                if (table.UsersOf(volume.Tags.Slot!.Value).Where(user => user.Host != maps.HostId).ToList() is [var other, ..])
+                if (table.UsersOf(volume.Tags.Slot!.Value).Where(user => user.Host != maps.HostId).ToList() is [var other, ..] all)
                 {
-                    throw Refusal.Conflict(other.Use == SlotUse.Unreadable
+                    throw Refusal.Blocked(other.Use == SlotUse.Unreadable
                         ? $"the activation map of {await hostName(other.Host)} cannot be read, so volume {volume.Name} counts as in use there."
-                        : $"volume {volume.Name} is active on {await hostName(other.Host)}; deactivate it there first.");
+                        : $"volume {volume.Name} is active on {await hostName(other.Host)}; deactivate it there first.",
+                        SlotUser.Fenceable(all));
                 }
                 // Read again under our entry: memory may be older than the LUN.
                 await term.Volumes.RefreshSlotAsync(volume.Tags.Slot.Value);
@@ -51,7 +52,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
 
     public override async Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume) =>
         volume.Tags.Slot is { } slot
-            ? [.. (await maps.ReadAllAsync(table => table.UsersOf(slot))).UsersOf(slot).Select(user => user.Host)] : [];
+            ? [.. (await maps.ReadAllAsync()).UsersOf(slot).Select(user => user.Host)] : [];
 
     public override ImageLayer Layer(VolumeInfo volume)
     {

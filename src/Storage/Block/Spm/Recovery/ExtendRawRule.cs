@@ -26,7 +26,7 @@ sealed class ExtendRawRule(SpmTerm term, ActivationMaps maps, VolumeExtension ex
         {
             return End(operation, OperationOutcome.Done);
         }
-        if ((await maps.ReadAllAsync(table => table.UsersOf(number))).UsersOf(number)
+        if ((await maps.ReadAllAsync()).UsersOf(number)
             .Any(user => user.Use is SlotUse.ReadOnly or SlotUse.ReadWrite))
         {
             return End(operation, OperationOutcome.Undone);
