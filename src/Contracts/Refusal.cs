@@ -27,6 +27,8 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>Whoever was asked does not know the question: an older version, or no node.</summary>
     public bool IsUnknownThere { get; init; }
 
+    public Refusal Because(string? reason) => new(Code, Message) { Reason = reason };
+
     public static Refusal Invalid(string message) => new(RefusalCode.Invalid, message);
     public static Refusal OutOfRange(string message) => new(RefusalCode.OutOfRange, message);
     public static Refusal NotFound(string message) => new(RefusalCode.NotFound, message);

@@ -47,8 +47,14 @@ sealed class OpenTerms(Membership membership)
         await WriteAsync(fence, announced = announced!.WithPatience(wasFalselySuspected, now) with { IsOpen = true });
     }
 
-    public ValueTask<DeposedOwner> JudgeAsync(OpenTerm term) =>
-        membership.SpmLease!.JudgeDeposedAsync(term.Host, term.Generation, term.Epoch);
+    /// <param name="tags">The volume group's tags.</param>
+    public async ValueTask<DeposedOwner> JudgeAsync(OpenTerm term, IEnumerable<string> tags) =>
+        FencedBoot.Covers(tags, membership.RecordOf(term.Host, term.Generation)) ? DeposedOwner.Gone
+            : await membership.SpmLease!.JudgeDeposedAsync(term.Host, term.Generation, term.Epoch);
+
+    /// <summary>The time until a host is proven dead, if it does not renew its host id again.</summary>
+    public TimeSpan UntilDead(int host, TimeSpan now) =>
+        membership.Timing.HostDead - (now - (membership.Keeper!.Hosts.Find(host)?.Since ?? now));
 
     /// <summary>R36: finds a host that could become SPM without sparing a deposed one.</summary>
     /// <param name="afresh">Reads the lockspace instead of trusting the last renewal.</param>

@@ -26,6 +26,12 @@ public sealed class PoolFence(
     /// <summary>R37: the host id of a deposed SPM that may still write; null unless this term is interim.</summary>
     public int? Deposed { get; set; }
 
+    /// <summary>The time until the deposed SPM is proven dead, if it stays silent.</summary>
+    public Func<TimeSpan> InterimLeft { get; set; } = () => TimeSpan.Zero;
+
+    /// <summary>For messages. It is rounded up, so that a message that is repeated rarely changes.</summary>
+    public string InterimOutlook => $"about {Math.Max(1, Math.Ceiling(InterimLeft().TotalSeconds / 10)) * 10:0} s more if it stays silent";
+
     /// <summary>Why nothing may be written any more; null while the term lasts.</summary>
     public string? ClosedBecause => closedBecause;
 
@@ -87,6 +93,16 @@ public sealed class PoolFence(
         }
     }
 
+    /// <summary>R34: verifies that no successor has committed, so that what this SPM remembers is current.</summary>
+    /// <exception cref="Refusal">This SPM was deposed, or the term sector cannot be read.</exception>
+    public async Task RequireTermAsync()
+    {
+        if (await ConfirmTermAsync() is { } why)
+        {
+            throw Refusal.NotLeader($"this host cannot act as SPM: {why}. Try again.");
+        }
+    }
+
     /// <param name="namesThisTerm">Reads the term sector.</param>
     public void Open(Func<ValueTask<bool>> namesThisTerm) => isNewest = namesThisTerm;
 
@@ -96,8 +112,9 @@ public sealed class PoolFence(
     {
         if (Deposed is { } host)
         {
-            throw Refusal.NotLeader($"the SPM is interim until its predecessor, host id {host}, has stepped down or is proven dead. "
-                + "It only extends thin volumes and fences hosts; nothing was changed. See 'spm status', and try again later.");
+            throw Refusal.NotLeader($"the SPM is interim until its predecessor, host id {host}, has stepped down or is proven dead "
+                + $"({InterimOutlook}). It only extends thin volumes and fences hosts; nothing was changed.")
+                .Because(FailoverReasons.Interim);
         }
     }
 

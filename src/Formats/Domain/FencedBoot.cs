@@ -1,4 +1,5 @@
 using System.Globalization;
+using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Formats.Domain;
 
@@ -11,6 +12,10 @@ public readonly record struct FencedBoot(int Host, Guid Boot)
     public string Tag => FormattableString.Invariant($"{Prefix}{Host}_{Boot:N}");
 
     public static bool Is(string tag) => tag.StartsWith(Prefix, StringComparison.Ordinal);
+
+    /// <summary>Whether the boot that wrote a host record was fenced.</summary>
+    public static bool Covers(IEnumerable<string> tags, HostRecord? record) =>
+        record is not null && tags.Contains(new FencedBoot(record.Host, record.BootId).Tag);
 
     public static IEnumerable<FencedBoot> In(IEnumerable<string> tags)
     {

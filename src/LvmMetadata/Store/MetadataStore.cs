@@ -173,7 +173,7 @@ public sealed class MetadataStore
         {
             return new TakeOverOutcome.ForeignRefused(problem);
         }
-        var isOurs = found.HasTripwire && found.Version <= Current.Version;
+        var isOurs = IsOwn(found);
         if (!isOurs)
         {
             ForeignWritesSeen++;
@@ -193,6 +193,15 @@ public sealed class MetadataStore
         var settled = await RollForwardAsync(read, isOurs ? Current : found, seqno + 1, guard, why, isFirst: true);
         return settled is TakeOverOutcome.TakenOver taken ? taken with { Restored = isOurs } : settled;
     }
+
+    /// <summary>Tells a late write of a former SPM from a commit of another program. Writes nothing.</summary>
+    public async ValueTask<bool> HasOnlyOwnTextsAsync()
+    {
+        using var _ = Enter();
+        return (await TryReadAsync(null)).Group is { } found && IsOwn(found);
+    }
+
+    private bool IsOwn(VolumeGroup found) => found.HasTripwire && found.Version <= Current.Version;
 
     /// <summary>R6: reads headers only.</summary>
     /// <returns>What somebody else wrote since, for people; null when nobody did. Then <see cref="AdoptForeignAsync"/> puts it right.</returns>

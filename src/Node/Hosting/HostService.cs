@@ -32,6 +32,11 @@ sealed class HostService(HostNode node) : IHostService
         var next = await NextAsync(role, released.Epoch)
             ?? throw Refusal.Unavailable($"'{Membership.Identity.Name}' released the role, "
                 + $"but '{released.Name}' has not taken it within {TakingLimit.TotalSeconds:0} s. See 'spm host list'.");
+        if (next.OwnerId == Membership.Identity.HostId)
+        {
+            throw Refusal.Conflict($"'{Membership.Identity.Name}' is SPM again, because '{released.Name}' did not take over. "
+                + "'spm status' on that host shows why.");
+        }
         var name = Membership.RecordOf(next.OwnerId, next.Generation)?.Name ?? $"host id {next.OwnerId}";
         return new HandOverReply(
             Membership.Identity.Name, Membership.Identity.HostId, name, next.OwnerId, Math.Round(node.ElapsedSince(released.StoppedAt).TotalMilliseconds, 1));

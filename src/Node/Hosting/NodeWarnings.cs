@@ -24,11 +24,11 @@ static class NodeWarnings
             Add(Care, $"the watchdog ({watchdog.Name}) is not armed although this host is SPM: see the node's log for the reason. "
                 + "A write already queued when this host hangs may land late");
         }
-        if (node.SpmRole?.Term?.Fence.Deposed is { } deposed)
+        if (node.SpmRole?.Term?.Fence is { Deposed: { } deposed } fence)
         {
             var life = node.Membership.Keeper!.Hosts.Find(deposed)?.Generation ?? 0;
             Add(Care, $"this host is the interim SPM until {KnownHost.Call(deposed, node.Membership.RecordOf(deposed, life)?.Name)} has "
-                + "stepped down or is proven dead: thin volumes are extended, and other changes are refused");
+                + $"stepped down or is proven dead ({fence.InterimOutlook}): thin volumes are extended, and other changes wait");
         }
         node.Openings.ToList().ForEach(opening => Add(Note, opening));
         if (node.Counters.StaleWrites is > 0 and var stale)

@@ -91,7 +91,7 @@ sealed class OfflineSpm : IAsyncDisposable
     {
         await Membership.Terms.AnnounceAsync(under);
         var open = await ground.ReadOpenTermAsync();
-        while (open is not null && await Membership.Terms.JudgeAsync(open) == DeposedOwner.MayWrite)
+        while (open is not null && await Membership.Terms.JudgeAsync(open, tags: []) == DeposedOwner.MayWrite)
         {
             await (wait ? Task.Delay(TimeSpan.FromSeconds(1), ports.BootClock, stop) : throw Refusal.Conflict(
                 $"the former SPM, {Name(open.Host, open.Generation)}, was deposed and may still write. If that host is dead, "

@@ -175,6 +175,11 @@ sealed partial class SpmRole
     async Task LookAsLeaderAsync(ResourceLease lease, ITerm begun)
     {
         var seen = await LookAsync(lease);
+        if (seen.IsReadable && seen.LeaseVersion > begun.Fence.Epoch)
+        {
+            // R34: the metadata writer would notice this too, but it may be stuck in a write.
+            begun.Fence.Close("another host has deposed this one");
+        }
         await (begun.Fence.IsOpen && seen.LeaseVersion == begun.Fence.Epoch ? RefreshRecordsAsync(seen, isOpen: true) : Task.CompletedTask);
     }
 

@@ -37,11 +37,18 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public abstract Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
 
-    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
-        await (request is ExtendVolumeRequest or FenceHostRequest or { OnlyReads: true } ? parts : Full).Drift.BeforeAsync(request);
-        await DomainRules.BeforeAsync(request, parts.Work, area, clock);
-        return await parts.Handlers.AnswerAsync(request, progress, stop);
+        // These two confirm the term in their commits.
+        var isUrgent = request is ExtendVolumeRequest or FenceHostRequest;
+        return isUrgent ? AnswerAsync() : InTermAsync(AnswerAsync);
+
+        async Task<TReply> AnswerAsync()
+        {
+            await (isUrgent || request.OnlyReads ? parts : Full).Drift.BeforeAsync(request);
+            await DomainRules.BeforeAsync(request, parts.Work, area, clock);
+            return await parts.Handlers.AnswerAsync(request, progress, stop);
+        }
     }
 
     public Task SetAuthorityAsync(byte[] certificate, string? replaces) => UnlessInterim(grants).SetAuthorityAsync(certificate, replaces);
@@ -65,8 +72,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public bool Has(DepartureRequest request) => UnlessInterim(Source(null)).Has(request);
 
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
-        Changes.AskAsync(
-            id, OperationKind.Remove, known => Source(known).LeaveAsync(request.Volume, departure, Describe, stop), MoveSource.LeftBefore);
+        InTermAsync(() => Changes.AskAsync(
+            id, OperationKind.Remove, known => Source(known).LeaveAsync(request.Volume, departure, Describe, stop), MoveSource.LeftBefore));
 
     public Task<VolumeReply> ReceiveVolumeAsync(
         IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Changes.AskAsync(
@@ -82,10 +89,10 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         CreateOnceAsync(request, new ImageOrigin.FileOf(file), progress, stop);
 
     public Task<VolumeReply> UploadVolumeAsync(CreateVolumeRequest request, Upload upload, IProgress<double> progress, CancellationToken stop) =>
-        CreateOnceAsync(request, new ImageOrigin.Sent(upload), progress, stop);
+        InTermAsync(() => CreateOnceAsync(request, new ImageOrigin.Sent(upload), progress, stop));
 
     public Task<VolumeReply> DownloadVolumeAsync(string reference, Download download, CancellationToken stop) =>
-        Full.Export.DownloadAsync(reference, download, Describe, stop);
+        InTermAsync(() => Full.Export.DownloadAsync(reference, download, Describe, stop));
 
     public Task ExportVolumeAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
         Full.Export.ExportAsync(reference, path, format, progress, stop);
@@ -128,6 +135,21 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     protected abstract Task<VolumeInfo> CreateAsync(
         CreateVolumeRequest request, RequestId? id, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop);
+
+    /// <summary>R34: a deposed SPM starts no request.</summary>
+    async Task<T> InTermAsync<T>(Func<Task<T>> request)
+    {
+        await fence.RequireTermAsync();
+        try
+        {
+            return await request();
+        }
+        catch (Refusal failed) when (failed.Code == RefusalCode.Unavailable && !fence.MayWrite())
+        {
+            // A tool such as qemu-img reports the closed fence as an I/O error.
+            throw Refusal.Unknown($"this host stopped being SPM during the request, which is safe to retry: {failed.Message}");
+        }
+    }
 
     /// <summary>R37: everything except extends and fencing passes through here.</summary>
     T UnlessInterim<T>(T means)

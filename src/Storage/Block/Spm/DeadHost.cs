@@ -14,6 +14,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
     public async Task<ConfirmDeadReply> ConfirmAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
         term.Fence.RefuseInterim();
+        await term.Fence.RequireTermAsync();
         var host = DeadHostCheck.Only(hosts);
         if (host.IsUnused && (await ReadMapAsync(host)).IsIdle)
         {

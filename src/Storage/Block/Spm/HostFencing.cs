@@ -27,7 +27,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             await membership.RefreshRecordsAsync();
             var host = DeadHostCheck.Only(await KnownHost.FindAsync(membership, request.Host));
             var record = host.Record ?? throw Refusal.Conflict($"{host} has no host record, so its machine is unknown.");
-            if (!request.Force && term.Volumes.Group.Tags.Contains(new FencedBoot(host.Id, record.BootId).Tag))
+            if (!request.Force && FencedBoot.Covers(term.Volumes.Group.Tags, record))
             {
                 return new FenceHostReply(host.Id, host.Name, 0);
             }

@@ -194,15 +194,18 @@ sealed class PoolWorker(
     /// <returns>False when the term is over.</returns>
     async Task<bool> SettleAsync(string found)
     {
+        if (fence.IsOpen)
+        {
+            // R35: a successor spares the places of this term's next ordinary texts, but not those of a repair.
+            if (await fence.ConfirmTermAsync() is null)
+            {
+                Count(found, await store.HasOnlyOwnTextsAsync());
+            }
+            fence.Close($"the next term repairs the metadata: {found}");
+            return false;
+        }
         var settled = await store.AdoptForeignAsync(fence, ForeignTextCheck.Lost);
-        if (settled is TakeOverOutcome.TakenOver { Restored: true })
-        {
-            counters.StaleWrite(found);
-        }
-        else
-        {
-            counters.ForeignWrite();
-        }
+        Count(found, settled is TakeOverOutcome.TakenOver { Restored: true });
         if (settled is TakeOverOutcome.TakenOver taken)
         {
             seen?.Saw(taken.Group);
@@ -232,6 +235,18 @@ sealed class PoolWorker(
                 return false;
             default:
                 return true;
+        }
+    }
+
+    void Count(string found, bool isStale)
+    {
+        if (isStale)
+        {
+            counters.StaleWrite(found);
+        }
+        else
+        {
+            counters.ForeignWrite();
         }
     }
 

@@ -41,6 +41,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
                 // Read again under our entry: memory may be older than the LUN.
                 await term.Volumes.RefreshSlotAsync(volume.Tags.Slot.Value);
             }
+            // R34: until the hold, a guest could write to extents that only a successor knows of.
+            await term.Fence.RequireTermAsync();
             return holds;
         }
         catch

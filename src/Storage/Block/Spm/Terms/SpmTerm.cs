@@ -130,7 +130,11 @@ sealed class SpmTerm : ITerm
             var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.Sees) { ConfirmInterval = domain.Timing.IoTimeout / 2 };
             var volumes = await VolumeTable.LoadAsync(domain, worker);
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));
-            fence.Deposed = plan.IsInterim ? plan.Tags.Open!.Host : null;
+            if (plan.IsInterim)
+            {
+                var deposed = plan.Tags.Open!.Host;
+                (fence.Deposed, fence.InterimLeft) = (deposed, () => terms!.UntilDead(deposed, clock.GetElapsedTime(0)));
+            }
             await (plan.IsOpen ? terms!.OpenAsync(fence, plan.WasFalselySuspected, clock.GetUtcNow()) : Task.CompletedTask);
             domain.SpmView = () => fence.Deposed is null && fence.MayWrite() ? volumes.View() : null;
             return new TermStart.Begun(new SpmTerm(domain, fence, worker, volumes, journal!)

@@ -23,7 +23,7 @@ sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
             return new(TermTags.None);
         }
         var before = TermTags.Parse(found.Tags, found.Epoch);
-        var owner = before.Open is { } open ? await terms.JudgeAsync(open) : DeposedOwner.Gone;
+        var owner = before.Open is { } open ? await terms.JudgeAsync(open, found.Tags) : DeposedOwner.Gone;
         return owner == DeposedOwner.MayWrite ? new(before with { Spared = before.Spared ?? here })
             : new(new(SpaceTags.Parse(found.Tags).IsQuickTakeover ? terms.Own(fence) : null, null),
                 owner == DeposedOwner.Resigned && before.Spared is not null);
@@ -55,7 +55,7 @@ sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
 
     async Task<bool> IsOverAsync(OpenTerms terms, PoolWorker worker)
     {
-        var owner = await terms.JudgeAsync(Tags.Open!);
+        var owner = await terms.JudgeAsync(Tags.Open!, worker.Current.Tags);
         if (owner == DeposedOwner.Gone)
         {
             // Any host can read a resignation, but the next SPM may not have watched the silence for as long as this one.

@@ -16,7 +16,9 @@ sealed class VolumeGroupTakeover(PoolDomain domain, TimeProvider clock, string h
             var read = await domain.Lun.ReadGroupAsync(domain.Seen.Newest);
             return read.Group is not { } group ? read.Problem
                 : group.Uuid != domain.Group.Uuid ? "the LUN holds a different volume group"
-                : domain.MovedSince(group);
+                : domain.Devices.Short().Any() && read.WriteProblem is not null
+                    ? $"it still sees the old size of an enlarged LUN. {DomainDevices.RescanAdvice}"
+                : domain.MovedSince(group) ?? read.WriteProblem;
         }
         catch (IOException failed)
         {
