@@ -60,10 +60,10 @@ sealed class RequestDeduplicator(OperationJournal journal)
                 { Answer: { Outcome: OperationOutcome.Done } done } => await again(done.Volume),
                 { Answer: not null } => throw Refusal.Conflict(
                     $"request {id} had no effect: its SPM stopped while it was running, and it was fully rolled back. " +
-                    "Try again with a new id."),
+                    "Try again with a new id.").Because(FailoverReasons.RolledBack),
                 { IsOpen: true } => throw Refusal.Unavailable(
                     $"request {id} was running when its SPM stopped, and the current SPM is completing it or rolling it back. " +
-                    "Try again in a few seconds; 'spm journal show' shows what it is waiting for."),
+                    "Try again in a few seconds; 'spm journal show' shows what it is waiting for.").Because(FailoverReasons.SpmLost),
                 { IsForgotten: true } => throw Refusal.Conflict(
                     $"request {id} is too old: its outcome is no longer stored. Check the volume, then use a new id."),
                 _ => await act(id),

@@ -18,6 +18,6 @@ static class TaskRecall
         return answer.Outcome == OperationOutcome.Done ? reply with { Result = there }
             : reply with { State = "failed", Progress = 0, Error =
                 "its SPM stopped while it was running, and it was fully rolled back. " +
-                "Try again with a new id.", Code = nameof(RefusalCode.Conflict) };
+                "Try again with a new id.", Code = nameof(RefusalCode.Conflict), Reason = FailoverReasons.RolledBack };
     }
 }

@@ -7,7 +7,8 @@ static class DomainTransfer
 
     /// <summary>As the hosts know it: the address that a client uses may be another machine to the one that does the work.</summary>
     public static string SpmOf(StatusReply status) => status.LeaderUrl is { Length: > 0 } known
-        ? known : throw Refusal.Unavailable($"domain {status.Domain} currently has no SPM. Try again in a few seconds.");
+        ? known : throw Refusal.Unavailable($"domain {status.Domain} currently has no SPM. Try again in a few seconds.")
+            .Because(FailoverReasons.NoSpm);
 
     /// <param name="isPrivate">False if the connection to the target could be overheard; no token is sent then.</param>
     public static async Task<VolumeReply> RunAsync(

@@ -89,7 +89,8 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         }
         catch (Exception failed) when (failed is HttpRequestException or SocketException || failed is OperationCanceledException && !context.RequestAborted.IsCancellationRequested)
         {
-            throw Refusal.Unavailable(SpmSilence.Of(status(), DomainPath.NodeOf(there)).Describe(failed.GetBaseException().Message));
+            throw Refusal.Unavailable(SpmSilence.Of(status(), DomainPath.NodeOf(there)).Describe(failed.GetBaseException().Message))
+                .Because(FailoverReasons.SpmLost);
         }
     }
 }

@@ -121,7 +121,8 @@ sealed class NodeCalls : IDisposable
             response.Dispose();
             if (isStrange)
             {
-                throw Refusal.Unavailable($"{Node} is no longer the SPM of its pool. Try again in a few seconds.");
+                throw Refusal.Unavailable($"{Node} is no longer the SPM of its pool. Try again in a few seconds.")
+                    .Because(FailoverReasons.SpmLost);
             }
             if (there.Authority == asked.Authority)
             {
@@ -157,7 +158,10 @@ sealed class NodeCalls : IDisposable
             : await SpmSilenceAsync(spm, "it " + why);
     }
 
-    Refusal Silent(string why, string message, bool neverSent = false) => new(RefusalCode.Unavailable, known?.Describe(why) ?? message) { Silence = why, NeverSent = neverSent };
+    Refusal Silent(string why, string message, bool neverSent = false) => new(RefusalCode.Unavailable, known?.Describe(why) ?? message)
+    {
+        Silence = why, NeverSent = neverSent, Reason = known is null ? null : FailoverReasons.SpmLost,
+    };
 
     /// <summary>The node that was asked lives and sent us on: it knows who the SPM is, and how long that one has been silent.</summary>
     async Task<Refusal> SpmSilenceAsync(Uri spm, string why)
@@ -173,7 +177,10 @@ sealed class NodeCalls : IDisposable
         {
             // Then it is told without.
         }
-        return new Refusal(RefusalCode.Unavailable, SpmSilence.Of(status, url).Describe(why)) { Silence = why };
+        return new Refusal(RefusalCode.Unavailable, SpmSilence.Of(status, url).Describe(why))
+        {
+            Silence = why, Reason = FailoverReasons.SpmLost,
+        };
     }
 
     public static async Task<Refusal> RefusalOfAsync(HttpResponseMessage response)

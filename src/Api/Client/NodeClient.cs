@@ -22,6 +22,9 @@ sealed class NodeClient : IStoragePool
         calls = new NodeCalls(address, timeout ?? TimeSpan.FromMinutes(10), handler, spm, isStrange);
     }
 
+    /// <summary>Set for the commands of a user: see <see cref="FailoverWait"/>.</summary>
+    public bool WaitsForFailover { get; init; }
+
     /// <summary>Others could read what is said.</summary>
     public bool IsPlain => calls.Node.Scheme == Uri.UriSchemeHttp;
 
@@ -67,7 +70,18 @@ sealed class NodeClient : IStoragePool
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => SendAsync<IReadOnlyList<HostReply>>(HttpMethod.Get, "v1/hosts");
 
-    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        if (!WaitsForFailover || request.OnlyReads)
+        {
+            return AskOnceAsync(request, progress, stop);
+        }
+        var task = request as ITaskRequest;
+        return new FailoverWait([this], progress, stop) { IsIdempotent = FailoverWait.CanRepeat(request) }.RunAsync(
+            task?.Request, id => AskOnceAsync(id is null ? request : (IPoolRequest<TReply>)task!.WithId(id), progress, stop));
+    }
+
+    async Task<TReply> AskOnceAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress, CancellationToken stop)
     {
         if (progress is not null && request is ITaskRequest { IsLong: true } work)
         {

@@ -201,7 +201,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             }
         }
         throw silent ?? Refusal.Unavailable(
-            $"domain {Domain} currently has no SPM, or its address is unknown. Try again in a few seconds.");
+            $"domain {Domain} currently has no SPM, or its address is unknown. Try again in a few seconds.").Because(FailoverReasons.NoSpm);
     }
 
     /// <remarks>Also what the other pool says of its SPM: this host's own sockets are none of its business.</remarks>

@@ -49,23 +49,10 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
 
     public async Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
     {
-        await using var spm = await LeaderAsync();
-        var transfer = await spm.BeginDownloadAsync(reference, ids.Next());
         var raw = format == DiskFormat.Raw ? path : path + ".raw";
         try
         {
-            await InAsync(spm, transfer.Transfer, stop, async () =>
-            {
-                await using (var file = new FileStream(raw, FileMode.CreateNew))
-                {
-                    file.SetLength(transfer.SizeBytes);
-                    foreach (var extent in await spm.ExtentsAsync(transfer.Transfer))
-                    {
-                        await ReceiveAsync(spm, transfer.Transfer, file, extent, at => progress.Report((double)at / transfer.SizeBytes), stop);
-                    }
-                }
-                return await spm.FinishTransferAsync(transfer.Transfer);
-            });
+            await new FailoverWait([asked], progress, stop).RunAsync(() => DownloadAsync(reference, raw, progress, stop));
             if (raw != path)
             {
                 await convert(raw, path, format, progress, stop);
@@ -97,7 +84,12 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     }
 
     /// <summary>Joins a download from this domain to an upload into another one.</summary>
-    public async Task<VolumeReply> CopyAsync(
+    public Task<VolumeReply> CopyAsync(
+        CreateVolumeRequest request, RemoteTransfer target, IProgress<double> progress, CancellationToken stop) =>
+        new FailoverWait([asked, target.asked], progress, stop).RunAsync(
+            request.Request ?? ids.Next(), id => CopyOnceAsync(request with { Request = id }, target, progress, stop));
+
+    async Task<VolumeReply> CopyOnceAsync(
         CreateVolumeRequest request, RemoteTransfer target, IProgress<double> progress, CancellationToken stop)
     {
         await using var here = await LeaderAsync();
@@ -123,19 +115,46 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
 
     public ValueTask DisposeAsync() => asked.DisposeAsync();
 
-    /// <param name="send">Returns when the SPM has acknowledged all of it.</param>
-    async Task<VolumeReply> UploadAsync(
-        UploadRequest request, IProgress<double> progress, CancellationToken stop, Func<UploadSender, Task> send)
+    async Task<VolumeReply> DownloadAsync(string reference, string path, IProgress<double> progress, CancellationToken stop)
     {
         await using var spm = await LeaderAsync();
-        var transfer = await spm.BeginUploadAsync(request);
+        var transfer = await spm.BeginDownloadAsync(reference, ids.Next());
         return await InAsync(spm, transfer.Transfer, stop, async () =>
         {
-            await using var sender = new UploadSender(spm, transfer.Transfer, request.SizeBytes, progress, stop);
-            await send(sender);
-            return await spm.FinishTransferAsync(transfer.Transfer);
+            await using var file = new FileStream(path, FileMode.CreateNew);
+            try
+            {
+                file.SetLength(transfer.SizeBytes);
+                foreach (var extent in await spm.ExtentsAsync(transfer.Transfer))
+                {
+                    await ReceiveAsync(spm, transfer.Transfer, file, extent, at => progress.Report((double)at / transfer.SizeBytes), stop);
+                }
+                return await spm.FinishTransferAsync(transfer.Transfer);
+            }
+            catch (Refusal)
+            {
+                // The disk may change before the next attempt.
+                File.Delete(path);
+                throw;
+            }
         });
     }
+
+    /// <param name="send">Returns when the SPM has acknowledged all of it. It is called again after a failover.</param>
+    Task<VolumeReply> UploadAsync(
+        UploadRequest request, IProgress<double> progress, CancellationToken stop, Func<UploadSender, Task> send) =>
+        new FailoverWait([asked], progress, stop).RunAsync(request.Volume.Request ?? ids.Next(), async id =>
+        {
+            await using var spm = await LeaderAsync();
+            var transfer = await spm.BeginUploadAsync(request with { Volume = request.Volume with { Request = id } });
+            return await InAsync(spm, transfer.Transfer, stop, async () =>
+            {
+                await using var sender = new UploadSender(spm, transfer.Transfer, request.SizeBytes, progress, stop);
+                // R24: a repeated request finds its upload complete.
+                await (transfer.State == "done" ? Task.CompletedTask : send(sender));
+                return await spm.FinishTransferAsync(transfer.Transfer);
+            });
+        });
 
     static async Task SendArrivingAsync(UploadSender sender, ArrivingImage image, Task whole)
     {
@@ -207,5 +226,6 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     /// <summary>Straight to the SPM: a redirect would send every piece twice. When it is the node that was asked, in the same way: this user may have no other.</summary>
     async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
         ? TokenClient.OfUser(asked.Relays(status) ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
-        : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.");
+        : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.")
+            .Because(FailoverReasons.NoSpm);
 }

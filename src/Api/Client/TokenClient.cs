@@ -18,7 +18,7 @@ static class TokenClient
                 : $"{source} is not a token: {AccessToken.Kind}.… is expected, as printed by 'spm access add'.")).ToList();
         if (tokens.Count == 0 || !Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme == LocalSocket.Scheme)
         {
-            return new NodeClient(url, timeout, spm: spm, isStrange: isStrange);
+            return new NodeClient(url, timeout, spm: spm, isStrange: isStrange) { WaitsForFailover = !isStrange };
         }
         // What hosts and people note down begins with http://. One port answers both; on that of the web no node does.
         var port = address.Scheme == Uri.UriSchemeHttp && address.IsDefaultPort ? NodeAddress.UsualPort : address.Port;
@@ -28,6 +28,6 @@ static class TokenClient
             // The token for a move is the source domain's own, which only its node knows.
             ServerName = DomainPath.ServerNameFor(isStrange ? address : null, TlsListener.PoolName),
         };
-        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isStrange);
+        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isStrange) { WaitsForFailover = !isStrange };
     }
 }

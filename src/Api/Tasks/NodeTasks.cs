@@ -51,7 +51,7 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
 
     static Refusal Why(TaskReply ended) => ended switch
     {
-        { Error: { } why, Code: { } code } => new Refusal(Enum.Parse<RefusalCode>(code), why),
+        { Error: { } why, Code: { } code } => new Refusal(Enum.Parse<RefusalCode>(code), why) { Reason = ended.Reason },
         { State: "cancelled" } => Refusal.Conflict($"task {ended.Task} was cancelled while running and was rolled back."),
         _ => Refusal.Unavailable($"the result of task {ended.Task} is no longer kept; try again with the same id."),
     };
@@ -64,7 +64,11 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
         {
             await Task.WhenAny(board.EndOf(task), Task.Delay(wait < LongestWait ? wait : LongestWait, clock));
         }
-        return board.Find(task) ?? Remembered(task);
+        var known = board.Find(task) ?? Remembered(task);
+        // A later term on this host may have completed what the end of a term interrupted.
+        var wasInterrupted = known.Code is nameof(RefusalCode.NotLeader) or nameof(RefusalCode.OutcomeUnknown)
+            or nameof(RefusalCode.Unavailable);
+        return wasInterrupted && RequestId.TryParse(task, out var id) && leading().Recall(id) is { Error: null } resumed ? resumed : known;
     }
 
     public TaskReply Cancel(string task) => board.Cancel(task) ?? Remembered(task);

@@ -146,7 +146,9 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         return Get(id);
     }
 
-    static Refusal Gone(string transfer) => Refusal.NotFound(
+    Refusal Gone(string transfer) => Refusal.NotFound(
         $"transfer {transfer} was not found: it has finished, or its SPM has stopped. "
-        + $"'spm task show {transfer}' shows what is known about it.");
+        + $"'spm task show {transfer}' shows what is known about it.").Because(
+        tasks.Find(transfer) is null or { Code: nameof(RefusalCode.NotLeader) or nameof(RefusalCode.OutcomeUnknown) }
+            ? FailoverReasons.SpmLost : null);
 }

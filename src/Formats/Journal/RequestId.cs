@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 
 namespace OvirtSpm.Formats.Journal;
 
@@ -28,6 +29,9 @@ public readonly record struct RequestId(int Host, Guid Life, ulong Counter)
         id = new RequestId(hostId, drawn, number);
         return id.IsValid;
     }
+
+    /// <summary>The id of the next attempt. It is derived, so that a caller who repeats this id finds that attempt, too.</summary>
+    public RequestId AfterRollback() => this with { Life = new Guid(SHA256.HashData(Life.ToByteArray()).AsSpan(0, 16)) };
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Life:N}.{Counter}");
 }

@@ -57,9 +57,10 @@ sealed record LiveHost(
                 task.Waits(null);
                 return;
             }
-            catch (Refusal unsure) when (step is not LiveStep.End && !task.IsCancelled && (unsure.Silence is not null || unsure.Code is RefusalCode.NotLeader or RefusalCode.OutcomeUnknown))
+            catch (Refusal unsure) when (step is not LiveStep.End && !task.IsCancelled && (unsure.Silence is not null
+                || unsure is { Code: RefusalCode.NotLeader or RefusalCode.OutcomeUnknown } or { Reason: FailoverReasons.NoSpm }))
             {
-                task.Waits("no SPM is responding.");
+                task.Waits(unsure.Reason == FailoverReasons.Interim ? unsure.Message : "no SPM is responding.");
             }
         }
     }
@@ -108,9 +109,20 @@ sealed record LiveHost(
         : disks.Any(disk => Find(disk) is { HeldWrites: > 0 }) ? "guest writes are waiting for space."
         : null;
 
-    /// <exception cref="Refusal">It does not come within a usual extend's time.</exception>
-    public async Task AwaitCalmAsync(IReadOnlyList<Guid> disks)
+    /// <summary>Waits for up to 8 T while the SPM role is moving. The guest must not be frozen meanwhile.</summary>
+    public async Task AwaitSpmAsync()
     {
+        var began = Clock.GetTimestamp();
+        while (Membership.IsValid && Leader() is LeaderRoute.Nobody && Clock.GetElapsedTime(began) < Membership.Timing.Expiry)
+        {
+            await PauseAsync(AskAgainAfter);
+        }
+    }
+
+    /// <exception cref="Refusal">It does not come within a usual extend's time.</exception>
+    public async Task AwaitCalmAsync(IReadOnlyList<Guid> disks, bool isFrozen = false)
+    {
+        await (isFrozen ? Task.CompletedTask : AwaitSpmAsync());
         for (var looks = 0; WhyNoSwitch(disks) is { } why; looks++)
         {
             if (looks == 100)

@@ -13,8 +13,9 @@ static class Quiescence
     {
         try
         {
+            await host.AwaitSpmAsync();
             var isFrozen = wish != "off" && await FreezeAsync(task, control, wish);
-            await host.AwaitCalmAsync(task.Note.Disks);
+            await host.AwaitCalmAsync(task.Note.Disks, isFrozen);
             await (last?.Invoke() ?? Task.CompletedTask);
             var began = host.Clock.GetTimestamp();
             await moment();

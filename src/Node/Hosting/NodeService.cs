@@ -149,7 +149,7 @@ sealed class NodeService : INodeService
         {
             LeaderRoute.Here => null,
             LeaderRoute.There there => there.Url,
-            LeaderRoute.Nobody nobody => throw Refusal.Unavailable(nobody.Why),
+            LeaderRoute.Nobody nobody => throw Refusal.Unavailable(nobody.Why).Because(FailoverReasons.NoSpm),
             _ => throw new InvalidOperationException("a closed set of routes"),
         };
     }

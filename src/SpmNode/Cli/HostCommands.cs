@@ -117,7 +117,8 @@ static class HostCommands
             await using var node = At(parsed);
             var which = parsed.GetValue(host)!;
             var name = parsed.GetValue(yes) ?? Ask(which);
-            var reply = await node.ConfirmDeadAsync(which, new ConfirmDeadRequest(name));
+            var reply = await new FailoverWait([node], null, CancellationToken.None) { IsIdempotent = false }
+                .RunAsync(() => node.ConfirmDeadAsync(which, new ConfirmDeadRequest(name)));
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {reply.Cleared.Count} "
                 + $"{(reply.Cleared.Count == 1 ? "volume" : "volumes")} released"
                 + (reply.Repaired > 0 ? $", {reply.Repaired} unreadable parts of its activation map rebuilt" : ""));

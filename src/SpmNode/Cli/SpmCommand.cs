@@ -60,6 +60,8 @@ public static class SpmCommand
     public static async Task<int> RunAsync(string[] arguments)
     {
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, EndInOrder);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => FailoverWait.Interrupt());
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => FailoverWait.Interrupt());
         return await RunAsync(arguments, afterSignal: TimeSpan.FromMinutes(2), CancellationToken.None);
     }
 

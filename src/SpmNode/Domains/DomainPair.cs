@@ -14,13 +14,14 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
-        var moved = await RunningGuest.TryChangeAsync(from, work, isQuiet, stop) ?? await FetchAsync(new ArrivalRequest("", volume));
+        var moved = await AcrossFailoversAsync(async () =>
+            await RunningGuest.TryChangeAsync(from, work, isQuiet, stop) ?? await FetchAsync(new ArrivalRequest("", volume)));
         await (DomainRoute.Current is null ? Task.CompletedTask : RelinkAsync(moved));
         return moved;
     }
 
     /// <summary>Copies a template under its own UUID, unless the target has it.</summary>
-    public Task<VolumeReply> ReplicateAsync(string template) => FetchAsync(new ReplicaRequest("", template));
+    public Task<VolumeReply> ReplicateAsync(string template) => AcrossFailoversAsync(() => FetchAsync(new ReplicaRequest("", template)));
 
     public Task<VolumeReply> CopyAsync(CreateVolumeRequest request) => TerminalProgress.RunAsync("copying", isQuiet, async progress =>
     {
@@ -48,6 +49,13 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
         }));
     }
 
+    async Task<VolumeReply> AcrossFailoversAsync(Func<Task<VolumeReply>> attempt)
+    {
+        await using var source = TokenClient.OfUser(from);
+        await using var target = TokenClient.OfUser(to);
+        return await new FailoverWait([source, target], null, stop).RunAsync(attempt);
+    }
+
     Task<VolumeReply> FetchAsync(ArrivalRequest request) =>
         TerminalProgress.RunAsync(request is ReplicaRequest ? "copying" : "moving", isQuiet, async progress =>
         {
@@ -59,7 +67,7 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
             {
                 return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
             }
-            catch (Refusal refused) when (DomainRoute.Current is not null
+            catch (Refusal refused) when (DomainRoute.Current is not null && refused.Reason is null
                 && refused.Code is RefusalCode.Conflict or RefusalCode.Unavailable)
             {
                 throw await OlderSpmAsync() is not { } older ? refused : new Refusal(refused.Code,

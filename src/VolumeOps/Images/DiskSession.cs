@@ -34,7 +34,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
                 stop.ThrowIfCancellationRequested();
                 if (!mayGoOn())
                 {
-                    throw Refusal.NotLeader($"this host stopped being SPM during {what}. Start again; the request goes to the current SPM.");
+                    throw TermEnded();
                 }
                 if (IsIdle())
                 {
@@ -99,7 +99,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         {
             var result = await use(mine);
             // Asked afterwards: what was read beyond the deadline may be half of another SPM's change.
-            return holds() ? result : throw Refusal.NotLeader($"this host stopped being SPM during {what}. Start again; the request goes to the current SPM.");
+            return holds() ? result : throw TermEnded();
         }
         finally
         {
@@ -116,8 +116,11 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     }
 
     /// <summary>Under the lock.</summary>
-    T Disk() => closed ? throw Refusal.Conflict($"{what} is closed and accepts no more requests.")
+    T Disk() => closed ? throw (holds() ? Refusal.Conflict($"{what} is closed and accepts no more requests.") : TermEnded())
         : disk ?? throw Refusal.Unavailable($"{what} is being prepared; try again in a moment.");
+
+    Refusal TermEnded() =>
+        Refusal.NotLeader($"this host stopped being SPM during {what}. Start again; the request goes to the current SPM.");
 
     bool IsIdle()
     {

@@ -38,7 +38,9 @@ public sealed class DiskSessionTests
         await LooksAsync(clock);
         Volatile.Write(ref holds, false);
         clock.Pass(TimeSpan.FromSeconds(1));
-        await UntilAsync(async () => await Record.ExceptionAsync(() => session.UseAsync(_ => Task.FromResult(true))) is Refusal { Code: RefusalCode.Conflict });
+        await UntilAsync(async () =>
+            await Record.ExceptionAsync(() => session.UseAsync<bool>(_ => throw new IOException("still open")))
+                is Refusal { Code: RefusalCode.NotLeader });
         // Closed, and not ended while somebody has the disk.
         Assert.False(running.IsCompleted);
         reading.SetResult(true);
