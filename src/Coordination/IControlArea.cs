@@ -61,6 +61,9 @@ interface IControlArea : IHostIds, IDisposable
     /// without a pause leave no such moment.</summary>
     Task WhenAllWritesReturnedAsync();
 
+    /// <summary>R48: evidence of which machine a host id belongs to.</summary>
+    Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self);
+
     /// <summary>Takes over what a killed command of this machine left in the activation map of its host id.</summary>
     Task AdoptActivationsAsync(Membership membership) => Task.CompletedTask;
 

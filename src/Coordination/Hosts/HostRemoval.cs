@@ -10,6 +10,9 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
 {
     const string Holder = "forgotten";
 
+    /// <summary>R40: clears the entries that fencing has voided, which would block the next machine. Runs under the host id.</summary>
+    public Func<int, Task> ClearEntries { get; init; } = _ => Task.CompletedTask;
+
     /// <summary>Whether a host id was last acquired under this name in order to forget its host.</summary>
     public static bool IsHolder(string leaseName) =>
         leaseName.StartsWith(Holder + ".", StringComparison.Ordinal) && HostIdentity.IsLeaseName(leaseName);
@@ -26,7 +29,9 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
         {
             return new ForgetHostReply(host.Id, null);
         }
-        RefuseUnlessGone(host);
+        // The table of hosts is as old as the SPM's last renewal.
+        var isReleased = await membership.Keeper!.PeekAsync(host.Id) is { Timestamp: 0 };
+        RefuseUnlessGone(isReleased ? host with { View = host.View with { State = HostState.Free } } : host);
         await RefuseVolumesAsync(host);
         if (!membership.TryLockOther(host.Id))
         {
@@ -89,6 +94,7 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
         {
             // The host may have run, and activated a volume, before its host id was acquired.
             await RefuseVolumesAsync(host);
+            await ClearEntries(host.Id);
             long[] records =
             [
                 layout.MemberRecordOffsetBytes(host.Id, 0), layout.MemberRecordOffsetBytes(host.Id, 1),

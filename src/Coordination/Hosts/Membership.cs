@@ -15,7 +15,7 @@ sealed class Membership(
     readonly SemaphoreSlim publishing = new(1);
     readonly ConcurrentDictionary<(ILeaseArea Area, long OffsetBytes, string Name), ResourceLease> leases = [];
     HostPreferences wishes;
-    bool locked;
+    bool locked, hasRecord;
     volatile bool isLeaving;
 
     public HostIdentity Identity => identity;
@@ -61,6 +61,10 @@ sealed class Membership(
         await RefuseOtherTimingAsync();
         await RefreshRecordsAsync();
         await RefuseSecondNameAsync();
+        var ownership = new HostIdOwnership(ground, identity);
+        // Offline commands share their host ids among all machines.
+        await (identity.HostId is >= OfflineHostIds.First and <= OfflineHostIds.Last ? Task.CompletedTask
+            : ownership.RequireAvailableAsync(isRejoin: hasRecord));
         // One keeper for the life of the process: it knows which writes of a former generation are still on their way (R8).
         Keeper ??= new LeaseKeeper(
             ground.Ids, ground.Geometry, ground.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice, WatchdogTimeoutOf, Guard)
@@ -77,7 +81,7 @@ sealed class Membership(
             case JoinOutcome.Joined:
                 break;
             case JoinOutcome.Busy busy:
-                throw new Refusal(RefusalCode.Conflict, $"host id {identity.HostId} is in use by '{busy.Holder}': {busy.Why}. Give this node another host id.") { IsHostIdTaken = true };
+                throw await ownership.RefusalOfAsync(busy);
             case JoinOutcome.Refused refused:
                 throw Refusal.Damaged(
                     $"host id {identity.HostId} cannot be acquired: {refused.Text} (byte {refused.SectorOffsetBytes} of the volume " +
@@ -89,6 +93,7 @@ sealed class Membership(
         {
             RememberWishes();
             await PublishAsync(wishes);
+            hasRecord = true;
             // Two nodes that join at once see each other only now: whoever publishes second finds the first.
             await RefuseSecondNameAsync();
         }

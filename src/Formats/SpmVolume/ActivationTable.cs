@@ -50,6 +50,9 @@ public sealed class ActivationTable
     /// <summary>The hosts whose map cannot be believed, with the reason for each part.</summary>
     public IEnumerable<HostActivations> Unreadable => _hosts.Where(host => !host.IsReadable);
 
+    /// <summary>The slots that a readable map lists.</summary>
+    public IEnumerable<int> ListedSlots => Busy.SelectMany(host => host.Active()).Select(entry => entry.Slot);
+
     /// <summary>Every host that uses the slot, or whose map is not readable there.</summary>
     public IReadOnlyList<SlotUser> UsersOf(int slot) =>
         [.. Busy.Select(host => new SlotUser(host.Host, host.UseOf(slot))).Where(user => user.Use != SlotUse.Inactive)];

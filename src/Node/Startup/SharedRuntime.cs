@@ -42,8 +42,10 @@ sealed class SharedRuntime : IDomainRuntime
         RefuseOtherTimeouts(options, area.Timing);
         if (options.HostId == 0)
         {
-            var before = new ChosenHostId(options.State, area.Uuid, MachineId.Read(options.State));
-            options.HostId = before.Read() is { } own && !taken.Contains(own) ? own
+            var self = new HostIdentity(0, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), "", "");
+            var before = new ChosenHostId(options.State, area.Uuid, self.MachineId);
+            options.HostId = before.Read() is { } own && !taken.Contains(own)
+                && await new HostIdOwnership(area, self with { HostId = own }).IsRecordedAsync() ? own
                 : await HostIdChoice.FindAsync(area, options.Name!, taken);
             before.Keep(options.HostId, services.Log);
         }

@@ -222,4 +222,9 @@ sealed class FileDomain : IControlArea
     IControlDevice[] All => [ids, .. Others];
 
     static ILeaseArea Whole(IControlDevice file) => file.Window(0, file.SizeBytes);
+
+    /// <remarks>An entry has only a hash of its machine and boot.</remarks>
+    public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self) =>
+        (await new VolumeUses(Share).AllAsync()).Any(user => user.HostId == self.HostId && user.Owner == VolumeUser.OwnerOf(self.MapOwner))
+            ? EntryOwner.ThisBoot : EntryOwner.None;
 }

@@ -57,7 +57,7 @@ public sealed class VolumeImportTests
     public async Task Stopped_half_way_it_is_taken_back_and_its_slot_and_space_are_free_again()
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
-        var (free, group) = (term.Term.Worker.Current.FreeExtents, term.Term.Volumes.ReserveSlot());
+        var (free, group) = (term.Term.Worker.Current.FreeExtents, await term.Term.Volumes.ReserveSlotAsync(term.Maps));
         term.Term.Volumes.ReleaseSlot(group);
         using var cancelled = new CancellationTokenSource();
         var filling = new TaskCompletionSource();
@@ -76,7 +76,7 @@ public sealed class VolumeImportTests
         await cancelled.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => importing);
         Assert.Empty(await TestDomain.VolumesAsync(term.Lun.Copy()));
-        Assert.Equal((free, group), (term.Term.Worker.Current.FreeExtents, term.Term.Volumes.ReserveSlot()));
+        Assert.Equal((free, group), (term.Term.Worker.Current.FreeExtents, await term.Term.Volumes.ReserveSlotAsync(term.Maps)));
         Assert.True(term.Maps.TryHold(group));
     }
 

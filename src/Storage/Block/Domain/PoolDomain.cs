@@ -152,4 +152,12 @@ sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
 
     /// <summary>Devices that the newest text known here names, and that were not found before.</summary>
     public ValueTask LookForDevicesAsync() => Lun.Others.LookAsync(Latest);
+
+    public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self)
+    {
+        var owners = (await StoredActivations.ReadAsync(this, self.HostId)).ForeignOwners(MapOwner.Nobody).ToList();
+        return owners is [] ? EntryOwner.None
+            : owners.Contains(self.MapOwner) ? EntryOwner.ThisBoot
+            : owners.TrueForAll(owner => owner.MachineId == self.MachineId) ? EntryOwner.EarlierBoot : EntryOwner.OtherMachine;
+    }
 }

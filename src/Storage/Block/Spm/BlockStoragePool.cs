@@ -59,7 +59,8 @@ sealed class BlockStoragePool : LeadingPool
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
         fencing = new HostFencing(term, membership, power, counters, clock);
-        var hosts = new HostRemoval(membership, term.Fence, async host => !(await StoredActivations.ReadAsync(term.Domain, host)).IsIdle);
+        var voided = new VoidEntries(term, membership);
+        var hosts = new HostRemoval(membership, term.Fence, voided.HasOthersAsync) { ClearEntries = voided.ClearAsync };
         var scratch = new ScratchExtents(term, maps, () => membership.Generation, removal, choice, clock, membership.Identity.Name);
         var trim = new FreeSpaceTrim(term, scratch, imager);
         var views = new HostViews(term.Domain, membership, maps, askForView);

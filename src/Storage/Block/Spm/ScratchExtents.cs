@@ -16,7 +16,7 @@ sealed class ScratchExtents(
         string what, Func<VolumeGroupDraft, IReadOnlyList<ExtentRun>> choose, Func<IReadOnlyList<SegmentReply>, Task> write,
         Func<VolumeGroupDraft, string, EditOutcome>? keep = null, string? tag = null)
     {
-        var (volume, slot) = (RandomIdentity.Guid(choice), term.Volumes.ReserveSlot());
+        var (volume, slot) = (RandomIdentity.Guid(choice), await term.Volumes.ReserveSlotAsync(maps));
         var operation = term.Journal.Begin(OperationKind.Create, null, volume, 0, 0);
         try
         {

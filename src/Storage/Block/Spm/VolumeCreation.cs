@@ -119,7 +119,7 @@ sealed class VolumeCreation(
         }
         using var promised = term.Space.Promise(
             wanted.Uuid, wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes), wanted.Parent, $"volume {wanted.Name} was not created");
-        var slot = term.Volumes.ReserveSlot();
+        var slot = await term.Volumes.ReserveSlotAsync(maps);
         var operation = term.Journal.Begin(OperationKind.Create, id, wanted.Uuid, 0, wanted.CapacityBytes);
         try
         {

@@ -70,11 +70,13 @@ sealed class VolumeTable
     }
 
     /// <summary>Takes the first slot that neither a volume nor a creation under way has.</summary>
-    public int ReserveSlot()
+    /// <remarks>R48: nor one in an activation map. A host may have died between its entry and the commit of its volume.</remarks>
+    public async Task<int> ReserveSlotAsync(ActivationMaps maps)
     {
+        var listed = (await maps.ReadAllAsync()).ListedSlots;
         lock (guard)
         {
-            var taken = VolumeCatalogue.TakenSlots(Group.LogicalVolumes.Select(DomainView.Facts)).Concat(reserved);
+            var taken = VolumeCatalogue.TakenSlots(Group.LogicalVolumes.Select(DomainView.Facts)).Concat(reserved).Concat(listed);
             var slot = SlotGeometry.FirstFree(taken)
                 ?? throw Refusal.NoSpace(
                     $"the domain has {SlotGeometry.MaximumVolumes} volumes, the maximum that its volume 'leases' has room for. " +

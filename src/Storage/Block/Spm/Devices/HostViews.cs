@@ -13,7 +13,7 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
     public async Task<IReadOnlyList<DeviceView>> OfRunningAsync(DeviceViewRequest request, string what)
     {
         var members = await new MemberRecordStore(domain).ReadUpToAsync(SpmLayout.Hosts);
-        var running = (await HostWatch.HeldAsync(domain)).Select(holder => holder.HostId).Where(host =>
+        var running = (await HostWatch.HeldAsync(domain)).Where(holder => !IsFenced(holder)).Select(holder => holder.HostId).Where(host =>
             ask is not null && members.ElementAtOrDefault(host - 1).Newest is { FollowsStorageChanges: true, IsClosed: false }
             && membership.Keeper?.Hosts.Find(host)?.State != HostState.Dead);
         return await AskAsync(running.Select(host => (host, 0ul)), request, what);
@@ -27,19 +27,23 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         return await AskAsync(users.Select(host => (host, 0ul)), new(), what);
     }
 
-    /// <summary>R42: the hosts that hold a host id and were not confirmed dead. Each must answer in that generation.</summary>
+    /// <summary>R42: the hosts that hold a host id and were neither confirmed dead nor fenced. Each answers in that generation.</summary>
     public async Task<IReadOnlyList<DeviceView>> OfHoldersAsync(string what)
     {
+        await membership.RefreshRecordsAsync();
         List<(int, ulong)> holders = [];
         foreach (var holder in await HostWatch.HeldAsync(domain))
         {
-            if (!await new MemberRecordStore(domain).IsConfirmedDeadAsync(holder))
+            if (!await new MemberRecordStore(domain).IsConfirmedDeadAsync(holder) && !IsFenced(holder))
             {
                 holders.Add((holder.HostId, holder.IsBelieved ? holder.Lease!.OwnerGeneration : 1));
             }
         }
         return await AskAsync(holders, new(), what);
     }
+
+    bool IsFenced(HostHolder holder) =>
+        holder.IsBelieved && FencedBoot.Covers(domain.Latest.Tags, membership.RecordOf(holder.HostId, holder.Lease!.OwnerGeneration));
 
     Task<DeviceView[]> AskAsync(IEnumerable<(int Id, ulong Generation)> hosts, DeviceViewRequest request, string what) => Task.WhenAll(
         hosts.Where(host => ask is not null || host.Id != maps.HostId).Select(host => AskAsync(host.Id, host.Generation, request, what)));

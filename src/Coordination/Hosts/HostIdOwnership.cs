@@ -1,0 +1,48 @@
+namespace OvirtSpm.Coordination.Hosts;
+
+/// <summary>R48: decides from the storage whether a host id is this machine's. It may have passed on after 'spm host forget'.</summary>
+sealed class HostIdOwnership(IControlArea area, HostIdentity self)
+{
+    /// <summary>Whether the host id that a node saved in its state directory can be used again.</summary>
+    public async Task<bool> IsRecordedAsync() => await area.ReadEntryOwnerAsync(self) switch
+    {
+        EntryOwner.OtherMachine => false,
+        EntryOwner.None => await ReadRecordAsync() is { } record ? record.MachineId == self.MachineId
+            // The node stopped during its first join.
+            : (await HostWatch.HeldAsync(area)).Any(held => held.HostId == self.HostId && $"{held.Lease?.Resource}" == self.LeaseName),
+        _ => true,
+    };
+
+    /// <summary>Checked before a join writes anything.</summary>
+    /// <param name="isRejoin">This process has held the host id before. Otherwise an operator may have assigned it on purpose.</param>
+    /// <exception cref="Refusal">The host id belongs to another machine.</exception>
+    public async Task RequireAvailableAsync(bool isRejoin)
+    {
+        var owner = await area.ReadEntryOwnerAsync(self);
+        if (owner == EntryOwner.OtherMachine)
+        {
+            throw Taken($"host id {self.HostId} is in use: it has volumes active on another machine. Give this node another host id, or "
+                + $"run 'spm host confirm-dead {self.HostId}' if that machine is powered off.");
+        }
+        if (isRejoin && owner == EntryOwner.None && await ReadRecordAsync() is { } record && record.MachineId != self.MachineId)
+        {
+            throw Taken($"host id {self.HostId} has passed to '{record.Name}'. Restart this node, without --host-id, to join again.");
+        }
+    }
+
+    /// <summary>Another node holds the host id. This machine's entries would be stranded if its node chose another one.</summary>
+    public async Task<Refusal> RefusalOfAsync(JoinOutcome.Busy busy)
+    {
+        var message = $"host id {self.HostId} is in use by '{busy.Holder}': {busy.Why}.";
+        return await area.ReadEntryOwnerAsync(self) switch
+        {
+            EntryOwner.ThisBoot => Refusal.Unavailable($"{message} This node has volumes active under it, and keeps trying."),
+            EntryOwner.EarlierBoot => Refusal.Conflict($"{message} Volumes of this machine are recorded under it."),
+            _ => Taken($"{message} Give this node another host id."),
+        };
+    }
+
+    static Refusal Taken(string message) => new(RefusalCode.Conflict, message) { IsHostIdTaken = true };
+
+    async Task<HostRecord?> ReadRecordAsync() => (await new HostRecordStore(area).ReadAsync(self.HostId)).Newest;
+}
