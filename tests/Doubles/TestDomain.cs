@@ -159,7 +159,7 @@ sealed class TestTerm
     public OperationRecovery Recovery { get; }
     public LiveOperations Live { get; }
 
-    public VolumeGroupSource Leaving => new(Term, Work, Removal);
+    public VolumeGroupSource Leaving => new(Term, Work, Removal, new(0, Guid.NewGuid(), 1));
     public VolumeGroupTarget Arriving => new(Term, Work, Removal, Creation);
     public RequestDeduplicator Desk { get; }
     public ListLogger Notes { get; } = new();

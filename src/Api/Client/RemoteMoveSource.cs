@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Api.Client;
 
@@ -63,6 +64,18 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         }
     }
 
+    public async Task<TaskReply?> RecallAsync(RequestId departure)
+    {
+        try
+        {
+            return await (await LeaderAsync()).TaskAsync($"{departure}");
+        }
+        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
+        {
+            return null;
+        }
+    }
+
     async Task<bool> TransferAsync(string reference, bool stays, Func<ILeavingChain, Task> copy)
     {
         var spm = await LeaderAsync();
@@ -87,7 +100,10 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             var keeping = KeepAsync(spm, id, ended.Token);
             try
             {
-                await copy(new Leaving(spm, id, reply.ExtentBytes, DepartingChain.Read(reply)));
+                await copy(new Leaving(spm, id, reply.ExtentBytes, DepartingChain.Read(reply))
+                {
+                    Departure = !stays && RequestId.TryParse(id, out var departure) ? departure : null,
+                });
             }
             finally
             {
@@ -211,6 +227,8 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
 
     sealed class Leaving(NodeClient spm, string id, long extentBytes, IReadOnlyList<MovedVolume> volumes) : ILeavingChain
     {
+        public RequestId? Departure { get; init; }
+
         public long ExtentBytes => extentBytes;
 
         public IReadOnlyList<MovedVolume> Volumes => volumes;

@@ -32,6 +32,11 @@ static class DiskLookup
     static List<VolumeInfo> TopsOf(Guid image, IReadOnlyList<VolumeInfo> all)
     {
         var layers = all.Where(volume => volume.Slot?.Image == image && volume.Mark?.Kind != LiveKind.Spare).ToList();
+        if (layers.Exists(layer => layer.Tags.MovedFrom is null))
+        {
+            // An abandoned move may have left an outdated copy with the same image UUID.
+            layers.RemoveAll(layer => layer.Tags.MovedFrom is not null);
+        }
         return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layers.Exists(above => above.Parent == layer.Uuid));
     }
 }

@@ -1,3 +1,5 @@
+using OvirtSpm.Formats.Journal;
+
 namespace OvirtSpm.Node.Offline;
 
 /// <summary>One of the two domains of a move.</summary>
@@ -26,8 +28,8 @@ static class OfflineMove
         }
         await using var source = await OpenAsync(from, ports, wait, stop);
         await using var target = await OpenAsync(to, ports, wait, stop);
-        return await target.Pool.ReceiveVolumeAsync(
-            source.Pool.Leaving(), reference, new RequestIds(0, RandomIdentity.Guid(ports.Choice)).Next(), progress, stop);
+        var id = new RequestId(0, RandomIdentity.Guid(ports.Choice), 1);
+        return await target.Pool.ReceiveVolumeAsync(source.Pool.Leaving(id), reference, $"{id}", progress, stop);
     }
 
     static async Task<OfflinePool> OpenAsync(MoveEnd end, OfflinePorts ports, bool wait, CancellationToken stop)

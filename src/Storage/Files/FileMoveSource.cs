@@ -1,8 +1,8 @@
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>A pool on files that a volume leaves.</summary>
-/// <param name="request">R24: under which id the journal remembers what became of it.</param>
-sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, RequestId? request = null) : MoveSource(work)
+sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, RequestId? request)
+    : MoveSource(work, term.Journal, request)
 {
     public override Guid Domain => term.Domain.Uuid;
 
@@ -18,7 +18,7 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
 
     protected override async Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain)
     {
-        var operation = await term.BeginAsync(OperationKind.Remove, request, chain[0].Uuid);
+        var operation = await term.BeginAsync(OperationKind.Remove, Request, chain[0].Uuid);
         try
         {
             var draft = term.Draft();

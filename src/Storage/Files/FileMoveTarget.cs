@@ -20,7 +20,8 @@ sealed class FileMoveTarget(FileTerm term, FileWork work, FileRemoval removal, F
     {
         foreach (var volume in chain.Reverse().Where(volume => volume.Tags.MovedFrom is not null))
         {
-            await work.WriteSlotAsync(volume, slot => (slot with { Legality = VolumeLegality.Legal }).WithMovedFrom(null));
+            await work.WriteSlotAsync(
+                volume, slot => slot.WithMovedFrom(null).WithDeparture(null) with { Legality = VolumeLegality.Legal });
         }
         if (request is { } id)
         {

@@ -11,6 +11,9 @@ interface IMoveSource
     /// <exception cref="Refusal">It is not let go; thrown after <paramref name="copy"/> returned: whether it is gone is not known.</exception>
     Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy);
 
+    /// <summary>R48: what the source has recorded about a departure; null if nothing.</summary>
+    Task<TaskReply?> RecallAsync(RequestId departure);
+
     /// <summary>Keeps a volume and its snapshots unchanged while they are copied. Guests may go on reading them.</summary>
     Task LendAsync(string reference, Func<ILeavingChain, Task> copy);
 }
@@ -18,6 +21,9 @@ interface IMoveSource
 /// <summary>What leaves.</summary>
 interface ILeavingChain
 {
+    /// <summary>The id under which the source records the removal; null if the volumes stay there.</summary>
+    RequestId? Departure { get; }
+
     /// <summary>Of its domain.</summary>
     long ExtentBytes { get; }
 

@@ -23,7 +23,8 @@ sealed class ImageFacts(ImageWork work)
         await using var hold = legality is null && !change.NextGeneration ? null : await work.HoldAsync([volume]);
         volume = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be changed"), change.ExpectedGeneration);
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why.");
-        if (!volume.Tags.IsUsable)
+        // R48: an operator accepts the copy of an interrupted move by making it legal.
+        if (!(legality is null ? volume.Tags : volume.Tags with { MovedFrom = null }).IsUsable)
         {
             throw Refusal.Conflict($"volume {volume.Name} cannot be changed: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }

@@ -3,12 +3,17 @@ using OvirtSpm.VolumeOps.Devices;
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>This SPM's own pool as the one that a volume leaves.</summary>
-abstract class MoveSource(ImageWork work) : IMoveSource
+/// <param name="request">R24: the id under which the journal records the departure.</param>
+abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? request) : IMoveSource
 {
     public abstract Guid Domain { get; }
 
     /// <inheritdoc cref="ILeavingChain.ExtentBytes"/>
     protected abstract long ExtentBytes { get; }
+
+    protected RequestId? Request => request;
+
+    public Task<TaskReply?> RecallAsync(RequestId departure) => Task.FromResult(TaskRecall.Find(journal, departure, _ => null));
 
     /// <returns>Null when there is none; judged under a fence that held afterwards, too.</returns>
     public VolumeInfo? Find(string reference)
@@ -95,7 +100,7 @@ abstract class MoveSource(ImageWork work) : IMoveSource
                     throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed in the meantime; check it and try again.");
                 }
                 await work.RefuseCoveredAsync(now[0]);
-                await copy(new Leaving(this, await DescribeAsync(now), now));
+                await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
                 going = await LetGoAsync(now);
             }
             // Without our entries, which a removal takes for a user's.
@@ -155,6 +160,8 @@ abstract class MoveSource(ImageWork work) : IMoveSource
     sealed class Leaving(MoveSource source, IReadOnlyList<MovedVolume> volumes, IReadOnlyList<VolumeInfo> chain) : ILeavingChain
     {
         readonly Dictionary<Guid, SegmentTable> places = chain.ToDictionary(volume => volume.Uuid, source.Table);
+
+        public RequestId? Departure { get; init; }
 
         public long ExtentBytes => source.ExtentBytes;
 

@@ -14,7 +14,7 @@ namespace OvirtSpm.VolumeOps.Images;
 /// 4 source: no map names it, all of it removed, one commit    the target has it, unused; asking again goes on with 5
 /// 5 target: LEGAL, the tags go, one commit
 /// </code>One of the two is whole at every moment, and never are both usable: the target becomes so only when the source's removal was
-/// acknowledged, or the source's metadata, read as its SPM, do not have it. What arrived is taken back only while the source holds the
+/// acknowledged, or the source's journal records it for this copy (R48). What arrived is taken back only while the source holds the
 /// chain for us, or before it was asked to let it go: whatever was asked earlier can then not take effect any more.</remarks>
 /// <param name="forTemplates">The target without the move's request id: the arrival of a template does not complete the move.</param>
 sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTemplates = null)
@@ -26,6 +26,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             throw Refusal.Conflict($"volume {reference.Trim()} cannot be moved: source and target are the same domain, {target.Domain}.");
         }
         IReadOnlyList<MovedVolume>? copied = null;
+        RequestId? departure = null;
         IDisposable? locked = null;
         async Task TakeAsync(ILeavingChain leaving)
         {
@@ -43,7 +44,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             locked = target.Lock(leaving.Volumes.Select(volume => volume.Uuid));
             await target.TakeBackAsync(source.Domain, leaving.Volumes);
             await CopyAsync(leaving, progress, stop);
-            copied = leaving.Volumes;
+            (copied, departure) = (leaving.Volumes, leaving.Departure);
         }
 
         async Task<bool> LeavesAsync()
@@ -55,6 +56,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             catch (Exception why) when (copied is not null && why is Refusal or IOException && target.Holds())
             {
                 await AskOnceMoreAsync(copied!, why);
+                await RequireDepartureAsync(copied[0].Name, departure);
                 return true;
             }
         }
@@ -117,7 +119,29 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         // By its uuid: it may have got another alias meanwhile.
         await source.DepartAsync(arrived[0].Name, _ =>
             throw Refusal.Conflict($"volume {arrived[0].Name} is still in domain {source.Domain}, under another alias. Specify its uuid."));
+        // A legal slot shows that step 5 has begun, or that an operator has accepted the copy.
+        if (arrived[0].Slot?.Legality != VolumeLegality.Legal)
+        {
+            await RequireDepartureAsync(arrived[0].Name, arrived[0].Slot?.Departure());
+        }
         return await target.SettleAsync(arrived);
+    }
+
+    /// <summary>R48: the source may also lack a volume because it was written to and then merged, deleted or moved elsewhere.</summary>
+    async Task RequireDepartureAsync(string volume, RequestId? departure)
+    {
+        var record = departure is { } id ? await source.RecallAsync(id) : null;
+        if (record is { HasEnded: false })
+        {
+            throw Refusal.Unknown($"domain {source.Domain} is still removing volume {volume}. Try again to continue the move.");
+        }
+        if (record?.State != "done")
+        {
+            throw Refusal.Conflict($"the copy {volume} of an interrupted move may be outdated, and stays unusable: the source domain has "
+                + "no record that this move removed the original. If the disk exists elsewhere, delete the copy in the target domain with "
+                + $"'spm volume delete --with-snapshots {volume}'. To use it anyway, run 'spm volume set {volume} --legality legal' "
+                + "there, and repeat the move.");
+        }
     }
 
     /// <summary>Returns when the source does not have it any more. When it holds it for us again, it stays there.</summary>
@@ -150,7 +174,8 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         {
             foreach (var volume in leaving.Volumes.Reverse())
             {
-                await target.ReceiveAsync(source.Domain, volume, (segments, ended) => ExtentCopy.RunAsync(
+                var labeled = volume with { Slot = volume.Slot.WithDeparture(leaving.Departure) };
+                await target.ReceiveAsync(source.Domain, labeled, (segments, ended) => ExtentCopy.RunAsync(
                     volume.Name, (offset, into) => ReadAsync(leaving, volume, offset, into), target.Segments(volume.Name, segments), target.Holds,
                     bytes => progress.Report(Math.Min(1, (double)(done += bytes) / all)), ended, target.BeginsEmpty), stop);
             }

@@ -34,5 +34,5 @@ interface ILeadingPool : IWorkingPool
     Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
 
     /// <summary>This pool as the one that a volume leaves.</summary>
-    IMoveSource Leaving(RequestId? id = null);
+    IMoveSource Leaving(RequestId id);
 }

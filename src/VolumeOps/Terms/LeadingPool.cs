@@ -64,7 +64,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public TaskReply? Recall(RequestId id) => TaskRecall.Find(journal, id, Known);
 
-    public IMoveSource Leaving(RequestId? id = null) => UnlessInterim(Source(id));
+    public IMoveSource Leaving(RequestId id) => UnlessInterim(Source(id));
 
     /// <summary>This pool as the destination of a move.</summary>
     public abstract MoveTarget Arriving(RequestId? id = null);

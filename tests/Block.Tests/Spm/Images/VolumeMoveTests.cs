@@ -1,4 +1,5 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Journal;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Storage.Block.Spm;
@@ -132,6 +133,36 @@ public sealed class VolumeMoveTests
 
             await MoveAsync(source, target);
             await MovePools.CheckMovedAsync(source, target, "asked again");
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task R48_a_copy_whose_original_vanished_in_another_way_waits_for_an_operator(bool accepts)
+    {
+        var (source, target) = await MovePools.StartAsync();
+        await Assert.ThrowsAsync<Refusal>(() => MoveAsync(new Between(source.Leaving)
+        {
+            Copied = () => throw Refusal.Unavailable("no answer"),
+            Before = asked => _ = asked == 0 ? true : throw Refusal.Unavailable("no answer"),
+        }, target));
+        var third = await TestDomain.LeadAsync(await TestDomain.LunAsync(Guid.NewGuid(), source.Work.ExtentBytes));
+        await MoveAsync(source, third);
+
+        Assert.Contains("may be outdated", (await RefusedAsync(source, target, "disk")).Message);
+        Assert.False(MovePools.Find(target)!.IsUsable);
+        if (accepts)
+        {
+            await new ImageFacts(target.Work).SetAsync(MovePools.Find(target)!, new VolumeChange.Set(Legality: "legal"));
+            await MoveAsync(source, target);
+            await MovePools.CheckMovedAsync(source, target, "accepted");
+        }
+        else
+        {
+            await new DiskRemoval(target.Work, (volume, _, _, _) => target.Removal.DeleteAsync(volume.Name))
+                .DeleteAsync(new DeleteVolumeRequest($"{MovePools.Volume}") { WithSnapshots = true });
+            Assert.Empty(target.Term.Volumes.View().Volumes);
         }
     }
 
@@ -298,6 +329,8 @@ public sealed class VolumeMoveTests
         int asked;
 
         public Guid Domain => source.Domain;
+
+        public Task<TaskReply?> RecallAsync(RequestId departure) => source.RecallAsync(departure);
 
         public Task LendAsync(string reference, Func<ILeavingChain, Task> copy) => source.LendAsync(reference, copy);
 

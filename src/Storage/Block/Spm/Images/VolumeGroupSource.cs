@@ -1,8 +1,8 @@
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
 /// <summary>A pool on a volume group that a volume leaves.</summary>
-/// <param name="request">R24: under which id the journal remembers what became of it.</param>
-sealed class VolumeGroupSource(SpmTerm term, VolumeGroupWork work, VolumeRemoval removal, RequestId? request = null) : MoveSource(work)
+sealed class VolumeGroupSource(SpmTerm term, VolumeGroupWork work, VolumeRemoval removal, RequestId? request)
+    : MoveSource(work, term.Journal, request)
 {
     public override Guid Domain => term.Domain.Uuid;
 
@@ -10,7 +10,7 @@ sealed class VolumeGroupSource(SpmTerm term, VolumeGroupWork work, VolumeRemoval
 
     protected override async Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain)
     {
-        var operations = await removal.MarkTogetherAsync(chain, request);
+        var operations = await removal.MarkTogetherAsync(chain, Request);
         return new LettingGo(() => removal.RemoveMarkedAsync(chain, operations), () => operations.ToList().ForEach(term.Journal.Leave));
     }
 

@@ -17,9 +17,9 @@ sealed class VolumeGroupTarget(SpmTerm term, VolumeGroupWork work, VolumeRemoval
     /// <summary>Slots first, so that a crash leaves the tag.</summary>
     public override async Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain)
     {
-        foreach (var volume in chain.Where(volume => volume.Slot!.Legality != VolumeLegality.Legal))
+        foreach (var volume in chain)
         {
-            await work.WriteSlotAsync(volume, slot => slot with { Legality = VolumeLegality.Legal });
+            await work.WriteSlotAsync(volume, slot => slot.WithDeparture(null) with { Legality = VolumeLegality.Legal });
         }
         await work.CommitAsync("take in", chain[0].Name, draft => chain
             .Select(volume => draft.ChangeTags(volume.Name, [VolumeTags.MovedPrefix + volume.Tags.MovedFrom], []))

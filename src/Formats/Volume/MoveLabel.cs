@@ -1,0 +1,20 @@
+using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.Journal;
+
+namespace OvirtSpm.Formats.Volume;
+
+/// <summary>R48: the slot line <c>SPM_MOVE=REQUEST</c> of an arriving copy: the departure from the source that it was copied for.</summary>
+public static class MoveLabel
+{
+    private const string Key = "SPM_MOVE";
+
+    public static RequestId? Departure(this VolumeSlot slot) => RequestId.TryParse(slot.Other(Key), out var id) ? id : null;
+
+    /// <summary>The line is left out if a long description leaves no room for it. An interrupted move then needs an operator.</summary>
+    public static VolumeSlot WithDeparture(this VolumeSlot slot, RequestId? id)
+    {
+        var labeled = slot.WithOther(Key, id?.ToString());
+        var arriving = (labeled with { Legality = VolumeLegality.Illegal }).WithMovedFrom(slot.Domain);
+        return arriving.Write(new byte[SlotGeometry.TextBytes]) == SlotError.None ? labeled : slot.WithOther(Key, null);
+    }
+}
