@@ -54,6 +54,17 @@ public sealed class HostRemovalTests
         }
     }
 
+    [Fact]
+    public async Task A_host_can_be_forgotten_directly_after_a_clean_stop()
+    {
+        var (lun, spm, term) = await clock.SpmAsync();
+        var gone = await clock.JoinAsync(lun.OpenAgain(), 2, "gone");
+        await clock.PassAsync(spm, TimeSpan.FromSeconds(3));
+        await gone.LeaveAsync();
+        gone.UnlockSector();
+        Assert.Equal(new ForgetHostReply(2, "gone"), await ForgetAsync(spm, term, "gone"));
+    }
+
     /// <summary>More than there are host ids.</summary>
     [Fact(Explicit = true)]
     [Trait("suite", "sim")]

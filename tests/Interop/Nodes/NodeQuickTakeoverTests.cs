@@ -27,7 +27,12 @@ public sealed class NodeQuickTakeoverTests
         Assert.Contains("the SPM is interim", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("\nspm_interim 1\n", await other.MetricsAsync(), StringComparison.Ordinal);
 
+        var creating = cluster.SpmAsync("volume", "create", "--from", volume, "--alias", "copy", "--url", other.Url);
+        await NodeCluster.WaitAsync("the first attempt", async () => (await other.Client.TasksAsync()).Any(task => task.HasEnded));
+
         former.Thaw();
+        Assert.Matches(@"waiting up to \d+ s for a failover.*interim", (await creating).Errors);
+        Assert.Equal(0, (await creating).ExitCode);
         await other.SaysAsync("no longer SPM: the deposed SPM's term is over");
         var next = await NodeCluster.LeaderAsync(nodes);
         Assert.Equal(granted.AllocatedBytes, (await next.Client.AskAsync(new GetVolumeRequest(volume))).AllocatedBytes);

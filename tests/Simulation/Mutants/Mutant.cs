@@ -92,6 +92,23 @@ internal sealed record Mutant(
             "src/Storage/Block", "Spm/HostFencing.cs", "if (sign is not null)", "if (sign is { Length: 0 })") { Deposes = true },
         new("every-boot-void", "R40: a fenced host's entries stay void in its later boots",
             "src/Formats", "SpmVolume/HostActivations.cs", " && sector.Owner.BootId == boot ?", " ?") { Deposes = true },
+        new("clean-up-fences", "R38: the recovery of an interrupted operation fences the host that blocks it",
+            "src/Storage/Block", "Spm/BlockStoragePool.cs",
+            "imager, HostNameAsync,", "imager, async id => $\"{await Claims.TryFenceAsync(id)}\",") { Deposes = true },
+        new("deposed-spm-reads", "R34: an SPM reads a disk without confirming its term",
+            "src/Coordination", "Hosts/PoolFence.cs",
+            "if (await ConfirmTermAsync() is { } why)", "if (Epoch == 0 && await ConfirmTermAsync() is { } why)") { Deposes = true },
+        new("trim-without-entry", "R13: free extents are discarded without an entry in the activation map",
+            "src/Storage/Block", "Spm/ScratchExtents.cs",
+            "await write(Volume", "await maps.SetAsync(slot, ActivationMode.Inactive, generation()); await write(Volume")
+        {
+            Deposes = true,
+        },
+        new("listed-slot-reused", "R48: a new volume gets the slot of an SPM that died in a trim",
+            "src/Storage/Block", "Spm/VolumeTable.cs", ".Concat(listed)", ".Concat(listed.Take(0))") { Deposes = true },
+        new("saved-host-id-trusted", "R48: a forgotten host reuses its saved host id, whichever machine the record names",
+            "src/Coordination", "Hosts/HostIdOwnership.cs",
+            "record.MachineId == self.MachineId", "record.Host == self.HostId") { Deposes = true },
     ];
 
     public override string ToString() => Name;

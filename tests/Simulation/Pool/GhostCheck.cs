@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases.OnDisk;
@@ -22,12 +23,24 @@ internal static class GhostCheck
             : world.Hosts.Select(host => Find(world, host)).FirstOrDefault(ghost => ghost is not null);
     }
 
-    private static string? Find(PoolWorld world, PoolHost host)
+    /// <summary>The slots in the maps of hosts that are off and were not fenced.</summary>
+    public static List<int> SlotsOfDeadHosts(PoolWorld world) =>
+    [
+        .. world.Hosts.Where(host => host.IsOff && FencedBoot.In(world.Group.Tags).All(boot => boot.Host != host.Id))
+            .SelectMany(host => MapOf(world, host).Active()).Select(entry => entry.Slot),
+    ];
+
+    private static HostActivations MapOf(PoolWorld world, PoolHost host)
     {
         var place = HostActivations.Place(world.Domain.Layout, host.Id);
         var sectors = new byte[place.SizeBytes];
         world.Disk.Bytes.Read(world.Places.Spm + place.OffsetBytes, sectors);
-        foreach (var (slot, mode) in HostActivations.Read(world.Domain.Layout, world.Domain.Superblock.Pool, host.Id, sectors).Active())
+        return HostActivations.Read(world.Domain.Layout, world.Domain.Superblock.Pool, host.Id, sectors);
+    }
+
+    private static string? Find(PoolWorld world, PoolHost host)
+    {
+        foreach (var (slot, mode) in MapOf(world, host).Active())
         {
             var volume = MetadataCheck.VolumesOf(world.Group).FirstOrDefault(lv => VolumeTags.Parse(lv.Tags, out _).Slot == slot);
             if (volume is null || host.Activator?.Find(Guid.Parse(volume.Name)) is not { Export.IsClosed: false })

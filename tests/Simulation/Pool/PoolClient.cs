@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
 
@@ -156,7 +157,14 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
         if (host.Pool is { } pool)
         {
             var open = unanswered[volume];
+            var blocked = world.Group.Find(volume) is null ? GhostCheck.SlotsOfDeadHosts(world) : [];
             var made = await pool.AskAsync(new CreateVolumeRequest(volume, null, open.Bytes, "cow", null, false, open.Request));
+            if (world.Group.Find(volume) is { } lv && VolumeTags.Parse(lv.Tags, out _).Slot is { } slot
+                && blocked.Contains(slot) && GhostCheck.SlotsOfDeadHosts(world).Contains(slot))
+            {
+                world.Fail($"C14, R48: the new volume {volume} has slot {slot}, which the map of a dead host lists");
+            }
+
             Acknowledge(host, volume, token, () =>
             {
                 unanswered.Remove(volume);

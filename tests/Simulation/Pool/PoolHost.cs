@@ -28,12 +28,12 @@ internal sealed class PoolHost
     private readonly PoolWorld world;
     private readonly TimeSpan clockOffset;
     private readonly int clockRate;
-    private readonly Guid machine;
     private readonly ClockStop clocks;
     private readonly SortedDictionary<string, SimGuest> guests = new(StringComparer.Ordinal);
     private SimProcess? process;
     private CancellationTokenSource stopping = new();
-    private Guid boot;
+    private Guid machine, boot;
+    private Guid? forgottenMachine;
     private bool waitedForFormerLife;
 
     public PoolHost(PoolWorld world, int id)
@@ -219,6 +219,19 @@ internal sealed class PoolHost
         }
     }
 
+    /// <summary>A new machine gets the host id after 'spm host forget', unless the old one has rejoined meanwhile.</summary>
+    public void ReplaceMachine()
+    {
+        Reset();
+        if (new HostRecordStore(world.Domain).ReadAsync(Id).GetAwaiter().GetResult().Newest is null)
+        {
+            (forgottenMachine, machine) = (machine, RandomIdentity.Guid(world.Choice));
+            world.Stats.Replacements++;
+        }
+
+        RestartAfter(TimeSpan.FromSeconds(1));
+    }
+
     /// <summary>Started again after a while, whatever the kernel still has of the last life: R7 is the program's own business.</summary>
     public void RestartAfter(TimeSpan delay)
     {
@@ -266,6 +279,13 @@ internal sealed class PoolHost
         var lun = new SimLun(Path, life) { Refused = OnLockRefused };
         var domain = await PoolDomain.OpenAsync(lun);
         var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, "sim");
+        // C14: the forgotten machine starts with its saved host id just while its successor's node restarts.
+        if (forgottenMachine is { } old && (await new HostRecordStore(domain).ReadAsync(Id)).Newest?.MachineId == machine
+            && await new HostIdOwnership(domain, identity with { MachineId = old }).IsRecordedAsync())
+        {
+            world.Fail($"C14, R48: a forgotten machine takes host id {Id} from its successor");
+        }
+
         var killTimer = world.Options.HasKillTimer ? new SimKillTimer(world, this, life, clock) : null;
         var kind = world.Options.HasWatchdog ? WatchdogKind.Device : WatchdogKind.None;
         var guard = new DeadlineEnforcer(kind, Watchdog, killTimer, domain.Timing.Expiry, new LeaseTrace(world, Id));

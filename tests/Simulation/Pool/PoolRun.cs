@@ -60,6 +60,7 @@ internal sealed class PoolRun
         if (World.Options.IsQuick)
         {
             new FalseSuspicions(World, faulty).Begin();
+            new PoolOperator(World, faulty).Begin();
         }
 
         World.RunFor(faulty);

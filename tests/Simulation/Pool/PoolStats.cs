@@ -22,6 +22,12 @@ internal sealed class PoolStats
 
     public int Fencings { get; set; }
 
+    public int Trims { get; set; }
+
+    public int Reads { get; set; }
+
+    public int Replacements { get; set; }
+
     /// <summary>Away from an SPM that was cut off from the other hosts.</summary>
     public int RolesMoved { get; set; }
 
@@ -39,7 +45,8 @@ internal sealed class PoolStats
         ("a header that landed late", world.Metadata.LateHeaders > 0),
         ("a guest that grew", Grown > 0),
         .. world.Options.IsQuick
-            ? [("a deposed SPM", world.Metadata.InterimCommits > 0), ("a fenced host", Fencings > 0)] : Array.Empty<(string, bool)>(),
+            ? [("a deposed SPM", world.Metadata.InterimCommits > 0), ("a fenced host", Fencings > 0), ("a trim", Trims > 0),
+                ("a disk read by the SPM", Reads > 0), ("a replaced machine", Replacements > 0)] : Array.Empty<(string, bool)>(),
         .. world.Options.HasHeartbeats ? [("an SPM that was cut off from the others", RolesMoved > 0)] : Array.Empty<(string, bool)>(),
     ];
 }

@@ -167,4 +167,35 @@ public sealed class QuickTakeoverTests
         Assert.Contains("was powered off", Try(world, spm, () => fencing!)!.Message, StringComparison.Ordinal);
         world.RunUntil(_ => victim.IsUp, Seconds(3), "the host's next boot");
     }
+
+    [Fact]
+    public void R34_a_deposed_SPM_whose_writer_is_stuck_stops_serving()
+    {
+        var world = Settled(Quick, 1);
+        var spm = world.Leader!;
+        spm.Aim = new PoolAim(AimedAt.Commit, 0, io =>
+        {
+            io.Held = Seconds(40);
+            world.Scheduler.After(TimeSpan.Zero, spm.Freeze);
+        });
+        new PoolClient(world, volumes: 8, meanMilliseconds: 100).Begin();
+        world.RunUntil(_ => spm.IsFrozen, Seconds(60), "a commit");
+        world.RunFor(Seconds(10));
+        spm.Thaw();
+        world.RunUntil(_ => !spm.HasTerm, Seconds(6), "the end of the deposed term");
+    }
+
+    [Fact]
+    public void R35_an_open_term_leaves_a_stale_header_to_the_next_takeover()
+    {
+        var world = Settled(Quick, 1, isBusy: false);
+        var (spm, header) = (world.Leader!, new byte[world.Disk.SectorSize]);
+        var term = spm.LeadingTerm!;
+        world.Disk.Bytes.Read(4096, header);
+        Assert.Null(Ask(world, new TrimRequest()));
+        var seqno = term.Seqno;
+        world.Disk.Bytes.Write(4096, header);
+        world.RunUntil(w => w.Leader?.LeadingTerm?.Fence.Epoch > term.Fence.Epoch, Seconds(3), "the next term");
+        Assert.Equal((seqno, 1), (term.Seqno, (int)spm.Node!.Counters.StaleWrites));
+    }
 }

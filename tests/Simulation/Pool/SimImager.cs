@@ -1,11 +1,14 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Simulation.Pool;
 
 /// <summary>Writes one stamped sector into each new segment where the product would run qemu-img or write zeros.</summary>
 internal sealed class SimImager(PoolWorld world, SimLun lun) : IVolumeImager
 {
+    public IImageTool Content { get; } = new SimImageTool(world);
+
     public Task CreateCowAsync(string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null) =>
         FillAsync(segments, mayWrite);
 

@@ -1,0 +1,100 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Volume;
+using static OvirtSpm.Simulation.Pool.FailoverScenario;
+
+namespace OvirtSpm.Simulation.Pool;
+
+/// <summary>Which requests fence a dead host that has a disk, and what follows a failure.</summary>
+public sealed class FencingScenarioTests
+{
+    private const string Disk = "11111111-0000-0000-0000-000000000001";
+
+    private readonly PoolWorld world = Settled(Quick, 6, isBusy: false);
+    private readonly PoolHost spm, victim;
+
+    public FencingScenarioTests()
+    {
+        (spm, world.Agent) = (world.Leader!, AgentBehavior.LeavesOff);
+        victim = world.Hosts.First(host => host != spm);
+        Assert.Null(Ask(world, new CreateVolumeRequest(Disk, null, 1 << 30, "cow", null)));
+        Assert.Null(Try(world, victim, () => victim.ActivateAsync(Disk)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void R38_queries_and_clean_up_fence_no_host_and_a_deletion_does(bool isInTask)
+    {
+        var task = new LiveMark(LiveKind.Departure, victim.Id, 7).Task;
+        Assert.Null(isInTask ? Ask(world, new LiveStep.Departure(Guid.Parse(Disk)) { Task = task }) : null);
+        LoseVictim();
+
+        Assert.NotNull(Ask(world, new MeasureVolumeRequest(Disk)));
+        Assert.NotNull(Ask(world, new CreateVolumeRequest($"{Guid.AllBitsSet}", null, 0, "cow", null) { Source = Disk }));
+        Ask(world, new VolumeChange.Describe("renamed") { Volume = Disk });
+        Assert.Null(Ask(world, new TrimRequest()));
+        Assert.Empty(world.AgentActions);
+
+        Assert.Null(Try(world, spm, () => spm.NeedingDiskAsync(() => spm.Pool!.AskAsync(new DeleteVolumeRequest(Disk)))));
+        Assert.Equal(["off", "on"], world.AgentActions);
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 3)]
+    public void R39_failed_attempts_end_with_the_power_on_and_stop_until_an_operator_fences(bool isWrongMachine, int attempts)
+    {
+        world.Agent = isWrongMachine ? AgentBehavior.Lies : AgentBehavior.Fails;
+        LoseVictim();
+        for (var term = 0; term < 5; term++)
+        {
+            Assert.NotNull(Activate());
+            Assert.NotNull(Activate());
+            Assert.Equal(2 * Math.Min(term + 1, attempts), world.AgentActions.Count);
+            world.Leader!.LeadingTerm!.Fence.Close("the term ends");
+            world.RunFor(Seconds(90));
+        }
+
+        Assert.All(world.AgentActions.Chunk(2), actions => Assert.Equal(["off", "on"], actions));
+        Assert.Contains($"spm host fence {victim.Id}", Assert.Single(world.Leader!.Pool!.Warnings), StringComparison.Ordinal);
+        world.Agent = AgentBehavior.LeavesOff;
+        Assert.Null(Try(world, world.Leader, () => FenceAsync(world.Leader, victim)));
+        Assert.Null(Activate());
+        world.RunFor(Seconds(4));
+        Assert.Empty(world.Leader.Pool.Warnings);
+    }
+
+    [Fact]
+    public void R40_a_fenced_host_that_stays_off_can_be_forgotten_and_replaced()
+    {
+        LoseVictim();
+        Assert.Null(Activate());
+        ForgetHostReply? reply = null;
+        spm.Post(async () => reply = await spm.Pool!.AskAsync(new ForgetHostRequest($"{victim.Id}")));
+        world.RunUntil(_ => reply is not null, Seconds(200), "the host's removal");
+        victim.ReplaceMachine();
+        world.RunUntil(_ => victim.Node?.SpmRole is not null, Seconds(30), "the new machine's join");
+        Assert.Equal(1, world.Stats.Replacements);
+    }
+
+    [Fact]
+    public void R37_the_interim_ends_when_the_deposed_host_is_fenced()
+    {
+        spm.Reset();
+        world.RunFor(Seconds(40));
+        var refusal = Ask(world, new TrimRequest())!;
+        Assert.Equal(FailoverReasons.Interim, refusal.Reason);
+        Assert.Matches("about 1[0-3]0 s more", refusal.Message);
+        var interim = world.Leader!;
+        Assert.Null(Try(world, interim, () => FenceAsync(interim, spm)));
+        world.RunUntil(IsFull, Seconds(3), "a full term");
+    }
+
+    private Refusal? Activate() => Try(world, world.Leader!, () => world.Leader!.ActivateAsync(Disk));
+
+    private void LoseVictim()
+    {
+        victim.Reset();
+        world.RunFor(Seconds(200));
+    }
+}
