@@ -1,12 +1,22 @@
 namespace OvirtSpm.Contracts;
 
 /// <summary>The outcome of an automatic backup, for the node's metrics.</summary>
-public sealed record BackupReport(IReadOnlyList<BackedUpDisk>? Disks, bool Succeeded);
+/// <param name="Since">Unless it succeeded: when another host last backed up these disks.</param>
+/// <param name="Excluded">The disks are no longer backed up, and leave the metric.</param>
+public sealed record BackupReport(IReadOnlyList<BackedUpDisk>? Disks, bool Succeeded, DateTimeOffset? Since = null, bool Excluded = false);
+
+/// <summary>A directory that backups were written to, so that the next backup can tell it from an empty mount point.</summary>
+/// <param name="Machine">The host name of the client, to which the paths refer.</param>
+/// <param name="Marker">The name of the directory's marker file; null if it has only manual backups.</param>
+public sealed record BackupLocation(string Machine, string Path, string MountPoint, string? Marker = null);
 
 /// <summary>Identifies a disk across snapshots and merges. The clones of a snapshot share its image, so the alias counts too.</summary>
 public sealed record BackedUpDisk(string Image, string? Alias = null)
 {
     public static BackedUpDisk Of(VolumeReply volume) => new(volume.Image, volume.Alias);
+
+    /// <summary>False for templates and snapshots, including a snapshot that has outlived its disk.</summary>
+    public static bool IsTop(VolumeReply volume) => volume is { Role: "leaf", Snapshot: not true, Scratch: not true };
 
     public override string ToString() => Alias ?? Image;
 }

@@ -39,6 +39,9 @@ public sealed record VolumeReply(
     /// <summary>Set for a temporary volume of a guest task, such as a backup.</summary>
     public bool? Scratch { get; init; }
 
+    /// <summary>Set for a snapshot that no volume is based on, which would otherwise look like a disk.</summary>
+    public bool? Snapshot { get; init; }
+
     /// <summary>The answer to a merge that was done before: nothing is left of this volume, and its parent has it all.</summary>
     public static VolumeReply Merged(string volume) => new(volume, "", null, "", null, "cow", "sparse", 0, 0, 0, null, "merged", [], []);
 }

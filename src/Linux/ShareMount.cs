@@ -36,10 +36,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     {
         // A later mount hides an earlier one at the same place.
         var mounts = mountInfo.Select(Parse).OfType<ShareMount>().ToList();
-        var missing = fstab.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-            .Where(words => words.Length >= 3 && !words[0].StartsWith('#') && words[1].StartsWith('/') && words[1] != "/").Select(words => Plain(words[1]).TrimEnd('/'))
-            .FirstOrDefault(point => IsBelow(directory, point) && !mounts.Exists(mount => mount.Point == point));
-        if (missing is not null)
+        if (Unmounted(directory, mounts, PointsOf(fstab)) is { } missing)
         {
             throw Refusal.Unavailable($"{directory}: /etc/fstab lists a file system for {missing}, but it is not mounted: "
                 + $"the domain would be stored on the underlying disk. Run 'mount {missing}', then try again.");
@@ -48,6 +45,25 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
             ?? throw Refusal.Unavailable($"{directory}: the kernel lists no mount that contains it. "
                 + "In a chroot, make the root a mount point first: 'mount --bind ROOT ROOT'.");
     }
+
+    /// <summary>The mount point that holds a path, and one that should hold it but is not mounted.</summary>
+    /// <param name="path">Absolute, with links resolved; it need not exist.</param>
+    /// <param name="expected">Mount points in addition to those of <c>/etc/fstab</c>.</param>
+    public static (string Point, string? Missing) Locate(string path, IEnumerable<string> expected)
+    {
+        var mounts = File.ReadLines("/proc/self/mountinfo").Select(Parse).OfType<ShareMount>().ToList();
+        expected = expected.Where(point => point != "/").Concat(PointsOf(File.Exists("/etc/fstab") ? File.ReadLines("/etc/fstab") : []));
+        return (mounts.Select(mount => mount.Point).Where(point => IsBelow(path, point)).MaxBy(point => point.Length) ?? "/",
+            Unmounted(path, mounts, expected));
+    }
+
+    static string? Unmounted(string path, List<ShareMount> mounts, IEnumerable<string> expected) =>
+        expected.FirstOrDefault(point => IsBelow(path, point) && !mounts.Exists(mount => mount.Point == point));
+
+    static IEnumerable<string> PointsOf(IEnumerable<string> fstab) => fstab
+        .Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+        .Where(words => words.Length >= 3 && !words[0].StartsWith('#') && words[1].StartsWith('/') && words[1] != "/")
+        .Select(words => Plain(words[1]).TrimEnd('/'));
 
     /// <summary>A host whose locks nobody else sees could write beside another one.</summary>
     /// <returns>Null when locks are for all hosts, or no other host can come.</returns>

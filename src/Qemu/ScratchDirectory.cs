@@ -41,6 +41,11 @@ sealed class ScratchDirectory : IDisposable
     {
         Remove(Path);
         inUse.Dispose();
+        // NFS and FUSE keep a deleted file under a hidden name until it is closed.
+        if (OwnDirectory.IsOurs(Path))
+        {
+            Remove(Path);
+        }
     }
 
     /// <summary>Never what is below a directory in it: QEMU's tools may write here, and one that was taken over could put a link in the way of a
@@ -49,7 +54,7 @@ sealed class ScratchDirectory : IDisposable
     {
         try
         {
-            File.SetUnixFileMode(directory, Private);
+            FileReplacement.TrySetMode(directory, Private);
             foreach (var file in Directory.EnumerateFileSystemEntries(directory))
             {
                 File.Delete(file);

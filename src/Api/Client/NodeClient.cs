@@ -208,6 +208,10 @@ sealed class NodeClient : IStoragePool
 
     public Task<BackupAgeReply[]> ReportAsync(BackupReport report) => SendAsync<BackupAgeReply[]>(HttpMethod.Post, "v1/backups", report);
 
+    public Task<BackupLocation[]> BackupLocationsAsync() => SendAsync<BackupLocation[]>(HttpMethod.Get, "v1/backup-locations");
+
+    public Task RecordAsync(BackupLocation location) => SendAsync<BackupLocation[]>(HttpMethod.Post, "v1/backup-locations", location);
+
     public Task<PeerReply> AskPeerAsync(PeerStep step) => SendAsync<PeerReply>(HttpMethod.Post, "v1/peer-steps", step);
 
     public Task<IReadOnlyList<GuestReply>> GuestsAsync() => SendAsync<IReadOnlyList<GuestReply>>(HttpMethod.Get, "v1/guests");

@@ -23,6 +23,8 @@ static class GuestTaskRoutes
         app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, (string volume) => Tasks().PrepareMigrationAsync(volume));
         app.MapPost("/v1/backups", Role.Operator, async (BackupReport report) =>
             node.Backups?.Record(report, await node.AskAsync(new ListVolumesRequest())) ?? []);
+        app.MapGet("/v1/backup-locations", Role.Operator, () => node.Backups?.Locations ?? []);
+        app.MapPost("/v1/backup-locations", Role.Operator, (BackupLocation location) => node.Backups?.Record(location) ?? []);
         app.MapPost("/v1/peer-steps", Role.Member, (PeerStep step) => step is PeerStep.Expect or PeerStep.Claim or PeerStep.GiveWay
             ? AttachmentRoutes.Of(node).AnswerAsync(step) : Tasks().AnswerAsync(step));
     }

@@ -1,8 +1,13 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>When this host last backed up each disk.</summary>
+/// <summary>When this host last backed up each disk, and where its backups go.</summary>
 interface IBackupAges
 {
     /// <param name="volumes">All volumes of the domain; other disks are forgotten.</param>
     IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes);
+
+    IReadOnlyList<BackupLocation> Locations { get; }
+
+    /// <summary>Replaces the entry for the same machine and path.</summary>
+    IReadOnlyList<BackupLocation> Record(BackupLocation location);
 }

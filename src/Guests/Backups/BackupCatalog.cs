@@ -5,16 +5,20 @@ namespace OvirtSpm.Guests.Backups;
 /// <summary>The backups in <c>DIRECTORY/CHECKPOINT/</c>, and their chains. The manifests are the only index.</summary>
 sealed partial class BackupCatalog
 {
+    const int ShortestPrefix = 8;
+
     readonly List<StoredBackup> backups = [];
     readonly ILookup<(BackedUpDisk, string), StoredBackup> byDisk;
     readonly ILookup<(string, string), StoredBackup> byImage;
-    readonly Dictionary<string, string?> verified = [];
+    readonly Dictionary<string, string?> verified;
     readonly Func<string, IImageFile> open;
 
     /// <param name="images">Reads only the backups of these images; null for all.</param>
-    public BackupCatalog(string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null)
+    /// <param name="earlier">The files that it has verified are not read again.</param>
+    public BackupCatalog(
+        string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null, BackupCatalog? earlier = null)
     {
-        this.open = open;
+        (this.open, verified) = (open, earlier?.verified ?? []);
         var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 };
         var files = Directory.Exists(directory) ? Directory.GetFiles(directory, "*", options) : throw Refusal.NotFound(
             $"{directory} is not a directory. Specify the one that was given to 'spm volume backup --to', and check that it is mounted.");
@@ -30,10 +34,17 @@ sealed partial class BackupCatalog
                 Unreadable[file] = failed.Message;
             }
         }
+        backups =
+        [
+            .. backups.GroupBy(one => (one.Manifest.Image, one.Series)).Select(BackupOrder.NewestFirst)
+                .SelectMany(series => series.Select(one => one with { Disk = series[0].Disk }))
+                .GroupBy(one => one.Disk).SelectMany(BackupOrder.NewestFirst),
+        ];
         byDisk = backups.ToLookup(one => (one.Disk, one.Manifest.Id));
         byImage = backups.ToLookup(one => (one.Manifest.Image, one.Manifest.Id));
     }
 
+    /// <summary>By disk, the newest first.</summary>
     public IReadOnlyList<StoredBackup> All => backups;
 
     /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
@@ -41,9 +52,31 @@ sealed partial class BackupCatalog
 
     public static bool IsOf(string file, string image) => file.EndsWith($"-{image.Split('-')[0]}.qcow2", StringComparison.Ordinal);
 
-    /// <summary>A disk's automatic backups, the newest first. They are numbered, because clocks can be wrong.</summary>
-    public List<StoredBackup> SeriesOf(BackedUpDisk disk) =>
-        [.. backups.Where(one => one.IsAutomatic && one.Disk == disk).OrderByDescending(one => one.Manifest.Number)];
+    /// <summary>Whether a user's word is an image's UUID, or at least as much of it as the file names have.</summary>
+    public static bool IsImage(string typed, string image) =>
+        typed.Length >= ShortestPrefix && image.StartsWith(typed, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The backups of the disks with this alias or image UUID, or else with this former alias; all for null.</summary>
+    public List<StoredBackup> Named(string? disk)
+    {
+        var current = backups.FindAll(one => disk is null || one.Disk.Alias == disk || IsImage(disk, one.Disk.Image));
+        var renamed = backups.Where(one => one.Manifest.Alias == disk).Select(one => one.Disk).ToHashSet();
+        return current is [] ? backups.FindAll(one => renamed.Contains(one.Disk)) : current;
+    }
+
+    /// <summary>The name under which a volume's backups are stored: its former one if it was renamed since the last backup.</summary>
+    public BackedUpDisk DiskOf(VolumeReply volume)
+    {
+        var disk = BackedUpDisk.Of(volume);
+        return !BackedUpDisk.IsTop(volume) || backups.Exists(one => one.Disk == disk) ? disk
+            : backups.DistinctBy(one => one.Disk).FirstOrDefault(one => one.Manifest.Volume == volume.Volume)?.Disk ?? disk;
+    }
+
+    /// <summary>A disk's backups, the newest first.</summary>
+    public List<StoredBackup> Of(BackedUpDisk disk) => backups.FindAll(one => one.Disk == disk);
+
+    /// <summary>A disk's automatic backups, the newest first.</summary>
+    public List<StoredBackup> SeriesOf(BackedUpDisk disk) => Of(disk).FindAll(one => one.IsAutomatic);
 
     /// <summary>A backup and those it depends on, the oldest first. It begins with an increment if a link is missing.</summary>
     public List<StoredBackup> ChainOf(StoredBackup backup)
@@ -88,7 +121,7 @@ sealed partial class BackupCatalog
             using var content = open(link.File);
             return await link.Manifest.DescribesAsync(content, stop) ? null : $"{link.File} has changed: checksum mismatch";
         }
-        catch (IOException failed)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             return $"{link.File} cannot be read: {failed.Message.TrimEnd('.')}";
         }

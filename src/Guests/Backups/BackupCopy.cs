@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.DataPath.Nbd.Client;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Backups;
 
@@ -28,7 +29,7 @@ static class BackupCopy
             runs.AddRange(run.Same && export.Context is null ? await MapAsync(disk, run.Start, run.Start + run.Length, IsSame, stop) : [run]);
         }
         var read = 0L;
-        await using var file = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, useAsync: true);
+        await using var file = PrivateFile.Create(path);
         await DifferenceImage.WriteAsync(file, export.SizeBytes, runs, async (at, buffer) =>
         {
             read += await disk.ReadAsync(at, buffer, stop) is not 0 and var error ? throw new IOException($"QEMU cannot read volume {export.Volume} at {at}: error {error}.") : buffer.Length;

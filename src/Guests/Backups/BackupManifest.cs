@@ -25,6 +25,15 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>The length of the qcow2 file; null from earlier releases.</summary>
     public long? FileBytes { get; init; }
 
+    /// <summary>The ids of the disk's newest backups in the directory when this one was taken; null from earlier releases.</summary>
+    public IReadOnlyList<string>? After { get; init; }
+
+    /// <summary>Identifies the disk within its image, across renames. Earlier releases use the alias.</summary>
+    public string? Series { get; init; }
+
+    /// <summary>The disk's top volume; null from earlier releases.</summary>
+    public string? Volume { get; init; }
+
     public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
 
     public static async Task<string> HashAsync(string path, CancellationToken stop)
@@ -88,6 +97,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
             return new FileInfo(path).Length <= LongestBytes
                 && JsonSerializer.Deserialize<BackupManifest>(File.ReadAllText(path), WireJson.Options)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
+                && Guid.TryParse(read.Image, out _)
                 ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
         }
         catch (JsonException damaged)
@@ -96,5 +106,6 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         }
     }
 
-    public void Write(string path) => FileReplacement.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, WireJson.Options), FileReplacement.Readable, replace: false);
+    public void Write(string path) =>
+        FileReplacement.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, WireJson.Options), PrivateFile.Mode, replace: false);
 }

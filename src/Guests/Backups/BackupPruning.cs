@@ -5,13 +5,14 @@ static class BackupPruning
 {
     /// <returns>The deleted backups, and the first damage found in the kept ones.</returns>
     public static async Task<(List<StoredBackup> Deleted, string? Damage)> RunAsync(
-        BackupCatalog catalog, BackedUpDisk disk, int keep, CancellationToken stop)
+        BackupCatalog catalog, BackedUpDisk disk, int keep, CancellationToken stop, bool dryRun = false)
     {
         var series = catalog.SeriesOf(disk);
         var others = catalog.All.Except(series).ToList();
         List<StoredBackup> Unneeded(IEnumerable<StoredBackup> kept)
         {
-            var roots = kept.Concat(others).Select(one => catalog.ChainOf(one)[0]).ToHashSet();
+            var doubtful = series.Where(one => kept.Any(newer => BackupOrder.MayBeNewer(one, newer)));
+            var roots = kept.Concat(others).Concat(doubtful).Select(one => catalog.ChainOf(one)[0]).ToHashSet();
             return series.FindAll(one => !roots.Contains(catalog.ChainOf(one)[0]));
         }
 
@@ -28,7 +29,7 @@ static class BackupPruning
         }
         var unneeded = Unneeded(series.Take(count));
         // The newest first, and each manifest last: the next run completes an interrupted one.
-        foreach (var backup in unneeded)
+        foreach (var backup in dryRun ? [] : unneeded)
         {
             File.Delete(backup.File);
             File.Delete(BackupManifest.PathOf(backup.File));

@@ -12,7 +12,8 @@ static class BackupSet
         foreach (var place in places)
         {
             var before = set.Count > 0 ? set[^1].Manifest : null;
-            var next = Choose(place, one => before is not null ? one.Image == before.Image : disk is null || one.Alias == disk || one.Image == disk);
+            var next = Choose(place, one => before is not null ? one.Image == before.Image
+                : disk is null || one.Alias == disk || BackupCatalog.IsImage(disk, one.Image));
             if (next.Manifest.Base != before?.Id)
             {
                 throw Refusal.Invalid(next.Manifest.Base is null ? $"{place} is a full backup: it must come first in the list."
@@ -38,21 +39,25 @@ static class BackupSet
     {
         var catalog = new BackupCatalog(directory, open);
         var advice = $"'spm backup list {directory}' shows the backups.";
-        var ofDisk = catalog.All.Where(one => disk is null || one.Disk.Alias == disk || one.Disk.Image == disk).ToList();
-        var isNumbered = ofDisk.TrueForAll(one => one.IsAutomatic);
-        ofDisk = [.. ofDisk.OrderBy(one => (isNumbered ? one.Manifest.Number : null, one.Manifest.Taken))];
+        var ofDisk = catalog.Named(disk);
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
         if (found.Select(one => $"'{one.Disk}' ({one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
         {
-            throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. Select one with --disk.");
+            throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. "
+                + "Select one with --disk, by its name or its UUID.");
         }
-        var wanted = found.LastOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
+        var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
             + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
+        if (found.Find(one => BackupOrder.MayBeNewer(one, wanted)) is { } rival && checkpoint is null)
+        {
+            throw Refusal.Conflict($"the newest backup of '{wanted.Disk}' is '{wanted.Manifest.Checkpoint}' by its number, but "
+                + $"'{rival.Manifest.Checkpoint}' by its date. Select one with --checkpoint.");
+        }
         // A backup without a readable manifest may be the newest, and an older one must not be restored in its place unnoticed.
         var unreadable = catalog.Unreadable.FirstOrDefault(one => checkpoint is null && BackupCatalog.IsOf(one.Key, wanted.Disk.Image));
         if ((catalog.ProblemOf(wanted) ?? unreadable.Value) is { } problem)
         {
-            var complete = ofDisk.FindLast(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)?.Manifest.Checkpoint;
+            var complete = ofDisk.Find(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)?.Manifest.Checkpoint;
             throw Refusal.Damaged($"'{wanted.Disk}' was not restored: {problem.TrimEnd('.')}. Put that backup back"
                 + $"{(complete is null ? "" : $", or restore the newest complete one with --checkpoint {complete}")}. {advice}");
         }

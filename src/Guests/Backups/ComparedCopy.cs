@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Backups;
 
@@ -12,7 +13,7 @@ static class ComparedCopy
     public static async Task<long> WriteAsync(
         IRawDisk disk, IImageFile? former, string path, IProgress<double> progress, CancellationToken stop)
     {
-        await using var file = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, useAsync: true);
+        await using var file = PrivateFile.Create(path);
         var image = new Qcow2Writer(file, disk.SizeBytes) { IsIncrement = former is not null };
         var (now, before, read) = (new byte[PieceBytes], new byte[PieceBytes], 0L);
         foreach (var run in DifferenceImage.OnClusters(await disk.RunsAsync(stop), disk.SizeBytes))

@@ -4,7 +4,10 @@ namespace OvirtSpm.Guests.Backups;
 /// <param name="File">The qcow2 file, which may be missing.</param>
 sealed record StoredBackup(string File, BackupManifest Manifest)
 {
-    public BackedUpDisk Disk => new(Manifest.Image, Manifest.Alias);
+    /// <summary>With the alias that the disk had at its newest backup.</summary>
+    public BackedUpDisk Disk { get; init; } = new(Manifest.Image, Manifest.Alias);
+
+    public string Series => Manifest.Series ?? Manifest.Alias ?? "";
 
     public string Folder => Path.GetDirectoryName(File)!;
 

@@ -21,7 +21,7 @@ static class FileReplacement
                 file.Write(bytes);
             }
             // The umask may have taken something away.
-            File.SetUnixFileMode(written, mode);
+            TrySetMode(written, mode);
             Publish(written, target, replace);
         }
         finally
@@ -41,6 +41,20 @@ static class FileReplacement
         }
         File.Move(written, target, replace);
         FlushDirectory(Path.GetDirectoryName(target)!);
+    }
+
+    /// <summary>Some SMB and NFS shares refuse chmod. The server or the mount options then determine the mode.</summary>
+    public static bool TrySetMode(string path, UnixFileMode mode)
+    {
+        try
+        {
+            File.SetUnixFileMode(path, mode);
+            return true;
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     static void FlushDirectory(string directory)

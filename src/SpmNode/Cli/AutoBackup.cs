@@ -8,57 +8,95 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <param name="keep">Null: nothing is pruned.</param>
 sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, bool asJson)
 {
-    const int WouldBlock = 11;
-
     readonly List<BackupReply> written = [];
     readonly List<Refusal> failures = [];
+    BackupCatalog? latest;
+
+    /// <summary>Patterns for the names of disks and guests.</summary>
+    public IReadOnlyList<string> Excluded { get; init; } = [];
+
+    public bool IsNewDirectory { get; init; }
+
+    public bool VerifiesChains { get; init; } = true;
 
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(GuestWork.Backup work, CancellationToken stop)
     {
         await using var node = TokenClient.OfUser(url);
         var status = await node.StatusAsync();
-        Directory.CreateDirectory(directory);
+        await BackupDirectory.PrepareAsync(node, directory, marks: true, IsNewDirectory);
         RemoveLeftovers();
         var checkpoint = Enumerable.Range(1, int.MaxValue).Select(count => count == 1 ? work.Checkpoint : $"{work.Checkpoint}-{count}")
             .First(name => !Path.Exists(Path.Combine(directory, name)));
-        var groups = await new BackupSelection(node, status, directory, Fail).GroupsAsync(work);
+        var selection = new BackupSelection(node, status, directory, Excluded, Fail);
+        var groups = await selection.GroupsAsync(work);
         // Starts the clock for new disks, so that one whose backup never succeeds raises the alert too.
-        foreach (var disks in groups.SelectMany(group => group).Chunk(50).DefaultIfEmpty([]))
+        await ReportAsync(node, groups.SelectMany(group => group), new(null, Succeeded: false));
+        await ReportSkippedAsync(node, selection.Skipped);
+        // All disks first: the surplus of the last one may be the space that the first one needs.
+        foreach (var disks in keep is null ? [] : groups)
         {
-            await ReportAsync(node, disks, succeeded: false);
+            await WithLocksAsync(disks, () => PruneAsync(disks, reportsDamage: false, stop), stop);
         }
         foreach (var disks in groups)
         {
-            List<FileStream> locks = [];
-            try
+            await WithLocksAsync(disks, async () =>
             {
-                locks.AddRange(disks.DistinctBy(disk => disk.Image).Select(Lock));
                 await WriteAsync(disks, work with { Checkpoint = checkpoint }, status.Name, stop);
-                await ReportAsync(node, disks, succeeded: true);
-                await PruneAsync(disks, stop);
-            }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException or WorkCancelledException
-                && !stop.IsCancellationRequested)
-            {
-                Fail(string.Join(", ", disks.Select(disk => $"'{disk.Alias ?? disk.Volume}'")), failed);
-            }
-            finally
-            {
-                locks.ForEach(held => held.Dispose());
-            }
+                await ReportAsync(node, disks, new(null, Succeeded: true));
+                await PruneAsync(disks, reportsDamage: true, stop);
+            }, stop);
         }
         if (asJson || (groups, failures) is ([], []))
         {
             Output.Say(asJson, written, $"host '{status.Name}' has no guests to back up");
         }
-        return failures is [] ? 0 : Failures.Tell(string.Join('\n', failures.Select(failure => failure.Message)), $"{failures[0].Code}");
+        return failures is [] ? 0
+            : Failures.Tell(string.Join('\n', failures.Select(failure => failure.Message).Distinct()), $"{failures[0].Code}");
+    }
+
+    async Task WithLocksAsync(VolumeReply[] disks, Func<Task> act, CancellationToken stop)
+    {
+        List<FileStream> locks = [];
+        try
+        {
+            locks.AddRange(disks.Select(disk => disk.Image).Distinct().Select(image => BackupDirectory.Lock(directory, image)));
+            await act();
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException or WorkCancelledException
+            && !stop.IsCancellationRequested)
+        {
+            Fail(string.Join(", ", disks.Select(disk => $"'{disk.Alias ?? disk.Volume}'")), failed);
+        }
+        finally
+        {
+            locks.ForEach(held => held.Dispose());
+        }
+    }
+
+    async Task ReportSkippedAsync(NodeClient node, List<SkippedDisk> skipped)
+    {
+        foreach (var same in skipped.GroupBy(one => one.Reason, one => one.Top))
+        {
+            Say($"skipped ({same.Key}): {string.Join(", ", same.Select(top => top.Alias ?? top.Volume))}");
+            await (same.Key == SkippedDisk.Excluded ? ReportAsync(node, same, new(null, false, Excluded: true)) : Task.CompletedTask);
+        }
+        // Their own host may be down, and its metric with it.
+        foreach (var (top, _, since) in skipped.Where(one => one.OverdueSince is not null))
+        {
+            await Console.Error.WriteLineAsync(PlainText.Line(
+                $"spm: warning: the last backup of '{top.Alias ?? top.Volume}' is dated {since:yyyy-MM-dd HH:mm} UTC. Check its host."));
+            await ReportAsync(node, [top], new(null, Succeeded: false, since));
+        }
     }
 
     async Task WriteAsync(VolumeReply[] disks, GuestWork.Backup work, string host, CancellationToken stop)
     {
-        var catalog = CatalogOf(disks);
-        var plans = disks.ToDictionary(disk => disk.Volume, disk => BackupPlan.For(BackedUpDisk.Of(disk), catalog, fullEvery));
+        var (catalog, plans) = (CatalogOf(disks), new Dictionary<string, BackupPlan>());
+        foreach (var disk in disks)
+        {
+            plans[disk.Volume] = await BackupPlan.ForAsync(disk, catalog, fullEvery, VerifiesChains, stop);
+        }
         var bases = plans.Where(one => one.Value.Checkpoint is not null)
             .ToDictionary(one => one.Key, one => one.Value.Checkpoint!.Manifest.Id);
         using var folder = new BackupFolder(directory, work with { Guest = null, Disks = [.. plans.Keys], Bases = bases }, plans, host);
@@ -74,38 +112,24 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
     }
 
-    async Task PruneAsync(VolumeReply[] disks, CancellationToken stop)
+    async Task PruneAsync(VolumeReply[] disks, bool reportsDamage, CancellationToken stop)
     {
-        foreach (var disk in keep is null ? [] : disks.Select(BackedUpDisk.Of))
+        foreach (var volume in keep is null ? [] : disks)
         {
-            var (deleted, damage) = await BackupPruning.RunAsync(CatalogOf(disks), disk, keep!.Value, stop);
+            var (catalog, disk) = (CatalogOf(disks), BackedUpDisk.Of(volume));
+            var (deleted, damage) = await BackupPruning.RunAsync(catalog, catalog.DiskOf(volume), keep!.Value, stop);
             if (deleted is not [])
             {
                 Say($"{disk}: pruned {string.Join(", ", deleted.Select(one => one.Manifest.Checkpoint).Reverse())}");
             }
-            if (damage is not null)
+            if (damage is not null && reportsDamage)
             {
                 FailDamaged($"{disk}", damage);
             }
         }
     }
 
-    BackupCatalog CatalogOf(VolumeReply[] disks) => new(directory, ImageFile.Open, [.. disks.Select(disk => disk.Image)]);
-
-    /// <summary>One lock per disk, because all hosts may write to one directory at the same time.</summary>
-    FileStream Lock(VolumeReply disk)
-    {
-        var folder = Directory.CreateDirectory(Path.Combine(directory, ".locks"), BackupFolder.Private);
-        var path = Path.Combine(folder.FullName, $"{Guid.Parse(disk.Image)}");
-        try
-        {
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-        }
-        catch (IOException held) when (held.HResult == WouldBlock)
-        {
-            throw Refusal.Conflict($"another backup of this disk to {directory} is running. Wait for it to complete.");
-        }
-    }
+    BackupCatalog CatalogOf(VolumeReply[] disks) => latest = new(directory, ImageFile.Open, [.. disks.Select(disk => disk.Image)], latest);
 
     /// <summary>Removes the partial files of killed runs, whose checkpoint names are never used again.</summary>
     void RemoveLeftovers()
@@ -119,11 +143,14 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
     }
 
-    static async Task ReportAsync(NodeClient node, VolumeReply[] disks, bool succeeded)
+    static async Task ReportAsync(NodeClient node, IEnumerable<VolumeReply> disks, BackupReport report)
     {
         try
         {
-            await node.ReportAsync(new BackupReport([.. disks.Select(BackedUpDisk.Of)], succeeded));
+            foreach (var some in disks.Select(BackedUpDisk.Of).Chunk(50).DefaultIfEmpty([]))
+            {
+                await node.ReportAsync(report with { Disks = some });
+            }
         }
         catch (Refusal failed)
         {

@@ -25,19 +25,24 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     readonly List<ExportTarget> targets = [];
     readonly List<(ExportTarget Target, BackupManifest Manifest, BackupReply Reply)> written = [];
 
+    /// <summary>Whether the backups that <c>--since</c> refers to are compared with their checksums.</summary>
+    public bool VerifiesChains { get; init; } = true;
+
     public async Task<IReadOnlyList<BackupReply>> FillAsync(string url, string? on, IProgress<double> progress, CancellationToken stop)
     {
+        await using var node = TokenClient.OfUser(url);
         await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds }, on);
         try
         {
-            await (running is null ? CopyStoppedAsync(url, progress, stop) : CopyRunningAsync(running, progress, stop));
+            await (running is null ? CopyStoppedAsync(node, url, progress, stop) : CopyRunningAsync(node, running, progress, stop));
             Publish();
         }
-        catch (IOException failed)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             throw Refusal.Unavailable(
                 $"no backup was written to {path}: {failed.Message.TrimEnd('.')}. "
-                + $"{(failed.HResult == NoSpaceLeft ? "Free some space there" : "Fix the cause")}, then repeat the command.");
+                + (failed.HResult == NoSpaceLeft ? "Free some space there, for example with 'spm backup prune'" : "Fix the cause")
+                + ", then repeat the command.");
         }
         return [.. written.Select(one => one.Reply)];
     }
@@ -61,14 +66,14 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 files.Add(BackupManifest.PathOf(files[^1]));
             }
         }
-        catch (IOException)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             files.ForEach(File.Delete);
             throw;
         }
     }
 
-    async Task CopyRunningAsync(RunningGuest running, IProgress<double> progress, CancellationToken stop)
+    async Task CopyRunningAsync(NodeClient node, RunningGuest running, IProgress<double> progress, CancellationToken stop)
     {
         var task = await running.FollowAsync(now => now.Guest?.Exports is not null, progress, stop);
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -78,7 +83,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         {
             foreach (var export in task.Guest!.Exports!)
             {
-                await AddAsync(export, task.Task, plans?[export.Volume].Checkpoint, file => File.Exists(export.Socket)
+                var volume = await node.AskAsync(new GetVolumeRequest(export.Volume));
+                await AddAsync(volume, export, task.Task, plans?[export.Volume].Checkpoint, file => File.Exists(export.Socket)
                     ? BackupCopy.WriteAsync(export, file, progress, stop)
                     : throw Refusal.Conflict($"{export.Socket} does not exist on this host. "
                         + $"Run the backup as root on the host of guest '{task.Guest.Name}'."), stop);
@@ -103,9 +109,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         await following;
     }
 
-    async Task CopyStoppedAsync(string url, IProgress<double> progress, CancellationToken stop)
+    async Task CopyStoppedAsync(NodeClient node, string url, IProgress<double> progress, CancellationToken stop)
     {
-        await using var node = TokenClient.OfUser(url);
         foreach (var disk in work.Disks!)
         {
             var volume = await node.AskAsync(new GetVolumeRequest(disk));
@@ -123,7 +128,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 await former!.AddAsync(file, ImageFile.Open(file));
             }
             await AddAsync(
-                new BackupExport(volume.Volume, volume.Image, volume.Alias, content.SizeBytes, "", null, last?.Manifest.Id),
+                volume, new BackupExport(volume.Volume, volume.Image, volume.Alias, content.SizeBytes, "", null, last?.Manifest.Id),
                 $"{Guid.NewGuid()}", last, file => ComparedCopy.WriteAsync(content, former, file, progress, stop), stop);
         }
         if (plans is null)
@@ -133,9 +138,25 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         }
     }
 
+    async Task CheckBaseAsync(BackupCatalog catalog, List<StoredBackup> earlier, string? id, CancellationToken stop)
+    {
+        if (earlier.Concat(catalog.All).FirstOrDefault(one => one.Manifest.Id == id) is not { } found
+            || catalog.ChainOf(found)[0].Manifest.Base is not null)
+        {
+            // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
+            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {directory} does not contain the backup that this increment "
+                + $"is based on, '{work.Since}' with its whole chain. It cannot be restored without that backup."));
+        }
+        else if ((VerifiesChains ? await catalog.VerifyAsync(found, stop) : catalog.ProblemOf(found)) is { } problem)
+        {
+            throw Refusal.Damaged($"an increment on '{work.Since}' could not be restored: {problem}. Omit --since for a full backup.");
+        }
+    }
+
     /// <param name="planned">What an automatic backup is based on if it is an increment.</param>
     /// <param name="copy">Makes the file, and says how much it read.</param>
-    async Task AddAsync(BackupExport disk, string id, StoredBackup? planned, Func<string, Task<long>> copy, CancellationToken stop)
+    async Task AddAsync(
+        VolumeReply volume, BackupExport disk, string id, StoredBackup? planned, Func<string, Task<long>> copy, CancellationToken stop)
     {
         var name = string.Concat((disk.Alias ?? "disk").Take(60).Select(c => char.IsLetterOrDigit(c) || c is '-' ? c : '_'));
         var image = Guid.Parse(disk.Image).ToString()[..8];
@@ -144,14 +165,9 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         {
             throw Refusal.Conflict($"the backup {file} already exists. Choose another checkpoint or directory.");
         }
-        var before = Path.Combine(directory, work.Since ?? "");
-        if (work.Since is not null && !(Directory.Exists(before)
-            && BackupManifest.FilesIn(before, $"*-{image}.json").Any(manifest => BackupManifest.Read(manifest).Id == disk.Base)))
-        {
-            // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {before} does not contain the backup that this increment is "
-                + "based on. It cannot be restored without that backup."));
-        }
+        var catalog = new BackupCatalog(directory, ImageFile.Open, [disk.Image]);
+        var earlier = catalog.Of(catalog.DiskOf(volume));
+        await (work.Since is null ? Task.CompletedTask : CheckBaseAsync(catalog, earlier, disk.Base, stop));
         // Another host with the same checkpoint name may have removed the empty folder.
         Directory.CreateDirectory(path, Private);
         targets.Add(ExportTarget.At(file, replace: true));
@@ -166,6 +182,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 BackupManifest.Current, id, work.Checkpoint, disk.Base, since, disk.Image, disk.Alias, disk.SizeBytes, taken, hash)
             {
                 Number = plan?.Number, Host = host, FileBytes = new FileInfo(targets[^1].Path).Length,
+                After = [.. earlier.Take(BackupOrder.Recorded).Select(one => one.Manifest.Id)],
+                Series = earlier is [var newest, ..] ? newest.Series : $"{Guid.NewGuid()}", Volume = volume.Volume,
             },
             new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, since, file, disk.SizeBytes, read, reason)));
     }

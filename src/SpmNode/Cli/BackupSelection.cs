@@ -1,16 +1,30 @@
+using System.IO.Enumeration;
 using System.Xml.Linq;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Linux;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
+/// <summary>A disk that <c>--all</c> does not back up on this host.</summary>
+/// <param name="OverdueSince">The time of its last backup, if another host should have taken a newer one.</param>
+sealed record SkippedDisk(VolumeReply Top, string Reason, DateTimeOffset? OverdueSince = null)
+{
+    public const string Excluded = "--exclude";
+}
+
 /// <summary>Chooses the disks of an automatic backup, and groups those of one guest, which are saved at the same instant.</summary>
 /// <param name="fail">Reports a problem that does not prevent the other backups.</param>
-sealed class BackupSelection(NodeClient node, StatusReply status, string directory, Action<string, Exception> fail)
+sealed class BackupSelection(
+    NodeClient node, StatusReply status, string directory, IReadOnlyList<string> excluded, Action<string, Exception> fail)
 {
-    /// <summary>A stopped guest that is defined on several hosts is left to the host that saved it within this time.</summary>
+    /// <summary>A stopped disk is left to the host that saved it within this time.</summary>
     static readonly TimeSpan OtherHostsTurn = TimeSpan.FromHours(30);
+
+    static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
+
+    public List<SkippedDisk> Skipped { get; } = [];
 
     /// <param name="work">With neither disks nor a guest: all guests of the host.</param>
     public async Task<List<VolumeReply[]>> GroupsAsync(GuestWork work)
@@ -25,7 +39,7 @@ sealed class BackupSelection(NodeClient node, StatusReply status, string directo
             { Disks: [_, ..] named } => await NamedAsync(named),
             { Guest: { } name } => tops.FindAll(top => GuestOf(top) == name) is [_, ..] found ? found : throw Refusal.NotFound(
                 $"host '{status.Name}' has no running guest '{name}' with disks in this pool. Specify the disks, or use --all."),
-            _ => await OfHostAsync(tops, top => GuestOf(top) is not null),
+            _ => await OfHostAsync([.. all.Select(disk => disk.Top)], GuestOf),
         };
         foreach (var twins in tops.Where(top => top.State == "ready").GroupBy(BackedUpDisk.Of).Where(same => same.Count() > 1))
         {
@@ -57,36 +71,71 @@ sealed class BackupSelection(NodeClient node, StatusReply status, string directo
         return found;
     }
 
-    async Task<List<VolumeReply>> OfHostAsync(List<VolumeReply> tops, Func<VolumeReply, bool> isWatched)
+    async Task<List<VolumeReply>> OfHostAsync(List<VolumeReply> tops, Func<VolumeReply, string?> watchedAs)
     {
-        var (catalog, sources) = (new BackupCatalog(directory, ImageFile.Open), await LibvirtSourcesAsync());
-        bool IsStoppedHere(VolumeReply top)
+        var (catalog, defined) = (new BackupCatalog(directory, ImageFile.Open), await LibvirtSourcesAsync());
+        var hosts = (await node.HostsAsync()).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet();
+        // After a rename and a snapshot, only the image connects a disk with its backups.
+        var orphans = catalog.All.Where(one => one.IsAutomatic).ExceptBy(tops.Select(catalog.DiskOf), one => one.Disk).ToList();
+        var (chosen, unmatched) = (new List<VolumeReply>(), excluded.ToHashSet());
+        foreach (var top in tops)
         {
-            var last = catalog.SeriesOf(BackedUpDisk.Of(top)).FirstOrDefault()?.Manifest;
-            var isDefined = isWatched(top)
-                || sources.Contains(top.Image, StringComparison.Ordinal) || sources.Contains(top.Volume, StringComparison.Ordinal);
-            return last?.Host == status.Name || isDefined && (last is null || DateTimeOffset.UtcNow - last.Taken > OtherHostsTurn);
+            var image = BackedUpDisk.IsTop(top) ? top.Image : null;
+            var guests = defined.Where(guest => guest.Sources.Contains(top.Volume, StringComparison.Ordinal)
+                    || image is not null && guest.Sources.Contains(image, StringComparison.Ordinal))
+                .Select(guest => guest.Name).Append(watchedAs(top)).OfType<string>().ToList();
+            var last = (catalog.SeriesOf(catalog.DiskOf(top)).FirstOrDefault() ?? orphans.Find(one => one.Disk.Image == image))?.Manifest;
+            var isOverdue = DateTimeOffset.UtcNow - last?.Taken is { } age && (age > OtherHostsTurn || age < -ClockSkew);
+            var matching = excluded.Where(pattern => Matches(pattern, top, guests)).ToList();
+            unmatched.ExceptWith(matching);
+            SkippedDisk? skipped =
+                matching is not [] ? new(top, SkippedDisk.Excluded)
+                : top is { Role: "template" } or { Format: "tree" } ? new(top, top.Role == "template" ? "template" : "container tree")
+                : IsWrittenHere(top) ? null
+                : top.ActiveOn is not []
+                    ? new(top, $"active on {string.Join(", ", DiskSummary.HostsOf(top))}", isOverdue ? last!.Taken : null)
+                : last is null ? (guests is [] ? new(top, "no guest on this host, and no earlier backup") : null)
+                : last.Host == status.Name || isOverdue || !hosts.Contains(last.Host ?? "") ? null
+                : new(top, $"backed up by {last.Host}");
+            if (skipped is null)
+            {
+                chosen.Add(top);
+            }
+            else
+            {
+                Skipped.Add(skipped);
+            }
         }
-        return tops.FindAll(top => IsWrittenHere(top) || top.ActiveOn is [] && IsStoppedHere(top));
+        // With several domains, a pattern may be meant for another one.
+        foreach (var pattern in DomainRoute.Current is null ? unmatched : [])
+        {
+            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: --exclude '{pattern}' matches no disk or guest."));
+        }
+        return chosen;
     }
 
-    /// <summary>The source elements of the writable disks of this host's libvirt domains.</summary>
-    async Task<string> LibvirtSourcesAsync()
+    static bool Matches(string pattern, VolumeReply top, List<string> guests) =>
+        BackupCatalog.IsImage(pattern, top.Image) || BackupCatalog.IsImage(pattern, top.Volume)
+        || guests.Append(top.Alias).Any(name => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false));
+
+    /// <summary>This host's libvirt domains, with the source elements of their writable disks.</summary>
+    async Task<List<(string? Name, string Sources)>> LibvirtSourcesAsync()
     {
-        List<XElement> sources = [];
+        List<(string?, string)> sources = [];
         try
         {
             var domains = LibvirtSetup.HasHook ? await Virsh.ListPersistentAsync() : "";
             foreach (var domain in domains.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
             {
-                var disks = XElement.Parse(await Virsh.RunAsync("dumpxml", domain, "--inactive")).Descendants("disk");
-                sources.AddRange(disks.Where(disk => disk.Element("readonly") is null).Elements("source"));
+                var xml = XElement.Parse(await Virsh.RunAsync("dumpxml", domain, "--inactive"));
+                var disks = xml.Descendants("disk").Where(disk => disk.Element("readonly") is null);
+                sources.Add((xml.Element("name")?.Value, string.Concat(disks.Elements("source"))));
             }
         }
         catch (Refusal failed)
         {
             fail("libvirt's stopped guests could not be listed", failed);
         }
-        return string.Concat(sources);
+        return sources;
     }
 }

@@ -28,6 +28,18 @@ static class BackupVerbs
     {
         Description = $"with --auto: start a new chain after this many backups; default {DefaultChainLength}",
     };
+    static readonly Option<string[]> exclude = new("--exclude")
+    {
+        Description = "with --all: skip the disks or guests with this name; accepts * and ?, and can be repeated",
+    };
+    static readonly Option<bool> newDirectory = new("--new-directory")
+    {
+        Description = "accept a directory that was replaced or emptied since the last backup",
+    };
+    static readonly Option<bool> skipVerify = new("--skip-verify")
+    {
+        Description = "do not read the earlier backups that an increment is based on",
+    };
 
     public static IEnumerable<Command> Create() => [Backup(), Restore()];
 
@@ -51,13 +63,20 @@ static class BackupVerbs
         var socket = new Option<string>("--socket") { Description = "socket of QEMU's NBD server, if another program has started it" };
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of disks or guests.")
-            { disks, guest, all, to, auto, keep, fullEvery, serve, checkpoint, since, quiesce, socket, on, url, json };
+        {
+            disks, guest, all, exclude, to, newDirectory, auto, keep, fullEvery, skipVerify, serve, checkpoint, since, quiesce, socket,
+            on, url, json,
+        };
         command.SetAction(async (parsed, stop) =>
         {
             var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.NameOfNow(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
             {
                 Disks = parsed.GetValue(disks) ?? [], Guest = parsed.GetValue(guest),
             };
+            if (parsed.GetValue(exclude) is [_, ..] && !parsed.GetValue(all))
+            {
+                throw Refusal.Invalid("--exclude needs --all.");
+            }
             if (parsed.GetValue(auto))
             {
                 var conflicts = parsed.GetValue(serve) || (work.Since ?? parsed.GetValue(on)) is not null;
@@ -87,7 +106,11 @@ static class BackupVerbs
             throw Refusal.Invalid("specify either disks, --guest or --all.");
         }
         return kept < 1 || length < 1 ? throw Refusal.Invalid("--keep and --full-every must be at least 1.")
-            : new AutoBackup(CommonOptions.UrlOf(parsed, url), directory, kept, length, parsed.GetValue(json)).RunAsync(work, stop);
+            : new AutoBackup(CommonOptions.UrlOf(parsed, url), directory, kept, length, parsed.GetValue(json))
+            {
+                Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
+                IsNewDirectory = parsed.GetValue(newDirectory), VerifiesChains = !parsed.GetValue(skipVerify),
+            }.RunAsync(work, stop);
     }
 
     static async Task ServeAsync(ParseResult parsed, GuestWork.Backup work, string? on, CancellationToken stop)
@@ -106,7 +129,9 @@ static class BackupVerbs
 
     static async Task WriteAsync(ParseResult parsed, GuestWork.Backup work, string directory, string? on, CancellationToken stop)
     {
-        using var folder = new BackupFolder(directory, work);
+        await using var node = TokenClient.OfUser(CommonOptions.UrlOf(parsed, url));
+        await BackupDirectory.PrepareAsync(node, directory, marks: false, parsed.GetValue(newDirectory));
+        using var folder = new BackupFolder(directory, work) { VerifiesChains = !parsed.GetValue(skipVerify) };
         var files = await TerminalProgress.RunAsync("backup", parsed.GetValue(json), progress => folder.FillAsync(CommonOptions.UrlOf(parsed, url), on, progress, stop));
         if (parsed.GetValue(json))
         {

@@ -45,7 +45,7 @@ public sealed class BackupDirectoryTests
         // The newer chain is damaged, so the older one stays.
         await pool.SpmAsync($"{backup} c");
         await File.AppendAllTextAsync(FileOf("c"), "x");
-        await pool.RefusedAsync($"{backup} d", "checksum mismatch");
+        await pool.RefusedAsync($"{backup} d --skip-verify", "checksum mismatch");
         Assert.Equal("abcdm", Kept());
 
         Directory.Delete($"{to}/c", recursive: true);
@@ -62,5 +62,83 @@ public sealed class BackupDirectoryTests
         await ChangeAsync("write -P 3 0 30M");
         await pool.RefusedAsync($"{backup} g", "No space left");
         Assert.Equal(("efm", false), (Kept(), Directory.Exists($"{to}/g")));
+    }
+
+    [Fact]
+    public async Task A_full_damaged_or_unmounted_directory_never_yields_a_backup_that_cannot_be_restored()
+    {
+        await using var pool = await LivePool.StartAsync("file", 1, ioTimeout: 3, "raw");
+        var disk = (await pool.Host.Client.ActivateAsync("raw", readOnly: false)).Socket;
+        await NbdTool.RunAsync("qemu-io", "-f", "raw", "-c", "write -P 1 0 4M", disk);
+        await pool.Host.Client.DeactivateAsync("raw");
+        var to = Directory.CreateDirectory(pool.Cluster.Run.At("backups")).FullName;
+        var backup = $"volume backup raw --auto --to={to} --checkpoint";
+        await NbdTool.RunAsync("mount", "-t", "tmpfs", "-o", "size=10M", "none", to);
+        try
+        {
+            await pool.SpmAsync($"{backup} a");
+            var file = Directory.GetFiles($"{to}/a", "*.qcow2").Single();
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+            await NbdTool.RunAsync("qemu-io", "-f", "raw", "-c", "write -P 9 1M 1", file);
+            await pool.RefusedAsync($"{backup} b", "checksum mismatch");
+            await pool.RefusedAsync($"{backup} c --full-every 1", "spm backup prune");
+            Assert.Matches("raw +a .*would be", (await CliSpm.RunAsync("backup", "prune", to, "--keep=1", "--dry-run")).Exits(0).Output);
+            Assert.True(File.Exists(file));
+            Assert.Matches("(?s)pruned a.*full backup.*pruned b", await pool.SpmAsync($"{backup} c --full-every 1 --keep 1"));
+        }
+        finally
+        {
+            await NbdTool.RunAsync("umount", to);
+        }
+
+        await pool.RefusedAsync($"{backup} d", "is not mounted");
+        await pool.RefusedAsync($"volume backup raw --to={to}/manual", "is not mounted");
+        Assert.Empty(Directory.GetFileSystemEntries(to));
+        await pool.SpmAsync($"{backup} d --new-directory");
+        await pool.SpmAsync($"{backup} e");
+        Directory.Delete(to, recursive: true);
+        await pool.RefusedAsync($"{backup} f", "not the directory of the earlier backups");
+    }
+
+    [Fact]
+    public async Task A_share_that_refuses_chmod_takes_backups()
+    {
+        Demo.DemoTools.Need("bindfs");
+        await using var pool = await LivePool.StartAsync("file", 1, ioTimeout: 3, "raw");
+        var to = Directory.CreateDirectory(pool.Cluster.Run.At("backups")).FullName;
+        await NbdTool.RunAsync("bindfs", "--chmod-deny", Directory.CreateDirectory($"{to}.server").FullName, to);
+        try
+        {
+            await pool.SpmAsync($"volume backup raw --auto --to={to}");
+            Assert.Contains("verified", (await CliSpm.RunAsync("backup", "verify", to)).Exits(0).Output);
+        }
+        finally
+        {
+            await NbdTool.RunAsync("umount", "--lazy", to);
+        }
+    }
+
+    [Fact]
+    public async Task Every_disk_is_backed_up_or_listed_after_a_rename_and_after_its_host_is_gone()
+    {
+        await using var pool = await LivePool.StartAsync("file", 1, ioTimeout: 3, "db", "spare");
+        using var http = new HttpClient();
+        var to = pool.Cluster.Run.At("backups");
+        var all = $"volume backup --all --auto --to={to} --checkpoint";
+        await pool.SpmAsync($"volume backup db --auto --to={to} --checkpoint a");
+        await pool.SpmAsync("volume rename db shop");
+        Assert.Matches("(?s)no earlier backup.: spare.*shop: full backup .the disk was renamed", await pool.SpmAsync($"{all} b"));
+        Assert.Matches("shop +a .*deleted", (await CliSpm.RunAsync("backup", "prune", to, "--keep=1")).Exits(0).Output);
+        Assert.False(Directory.Exists($"{to}/a"));
+
+        await NbdTool.RunAsync("sed", "-i", "s/\"host\":\"/&retired-/", Directory.GetFiles($"{to}/b", "*.json").Single());
+        await pool.SpmAsync("volume rename shop store");
+        await pool.SpmAsync("snapshot create store --name s");
+        Assert.Contains("store: full", await pool.SpmAsync($"{all} c"));
+        Assert.Contains("spm_backup_age_seconds{disk=\"store\"", await http.GetStringAsync($"{pool.Host.Url}/metrics"));
+
+        Assert.Contains("skipped (--exclude): store", await pool.SpmAsync($"{all} d --exclude st*"));
+        Assert.False(Directory.Exists($"{to}/d"));
+        Assert.DoesNotContain("spm_backup_age_seconds{", await http.GetStringAsync($"{pool.Host.Url}/metrics"));
     }
 }

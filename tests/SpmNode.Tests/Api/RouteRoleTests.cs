@@ -62,6 +62,8 @@ public sealed class RouteRoleTests
         Operator PUT /v1/transfers/{transfer}/content
         Operator PATCH /v1/transfers/{transfer}/content
         Operator POST /v1/guest-tasks
+        Operator GET /v1/backup-locations
+        Operator POST /v1/backup-locations
         Operator POST /v1/backups
         Operator DELETE /v1/guest-tasks/{task}
         Operator POST /v1/guest-tasks/{task}/finish
