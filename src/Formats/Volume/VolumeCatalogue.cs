@@ -29,8 +29,8 @@ public static class VolumeCatalogue
     }
 
     /// <summary>Adds what can only be seen beside the other volumes.</summary>
-    public static ImmutableArray<VolumeInfo> WithChains(ImmutableArray<VolumeInfo> volumes) => [.. volumes.Select(WithChain(volumes))];
-
+    public static ImmutableArray<VolumeInfo> WithChains(ImmutableArray<VolumeInfo> volumes) =>
+        OvirtNames.Apply([.. volumes.Select(WithChain(volumes))]);
 
     private static Func<VolumeInfo, VolumeInfo> WithChain(ImmutableArray<VolumeInfo> joined)
     {

@@ -16,7 +16,10 @@ public sealed record VolumeFacts(string Name, IReadOnlyCollection<string> Tags, 
 public sealed record VolumeInfo(
     string Name, Guid Uuid, long AllocatedBytes, VolumeTags Tags, VolumeSlot? Slot, EquatableList<VolumeProblem> Problems)
 {
-    public string? Alias => Slot?.Alias;
+    /// <summary>What the slot would hold if ovirt-spm had taken the disk's snapshots; see <see cref="OvirtNames"/>.</summary>
+    public string? ImpliedDescription { get; init; }
+
+    public string? Alias => ImpliedDescription is { } implied ? DiskAlias.Of(implied) : Slot?.Alias;
 
     /// <summary>G1. Null for nearly every volume.</summary>
     public LiveMark? Mark => LiveMark.Of(Slot);

@@ -21,7 +21,7 @@ public abstract record VolumeResolution
     public sealed record Ambiguous(ImmutableArray<VolumeInfo> Volumes, string Text) : VolumeResolution;
 }
 
-/// <summary>Finds a volume by its UUID, by a unique beginning of it, or by its disk's alias.</summary>
+/// <summary>Finds a volume by its UUID, by a unique beginning of it, or by its disk's alias or image UUID.</summary>
 public static class VolumeReference
 {
     /// <summary>Shorter beginnings are refused: with one letter, which volume is meant changes with every volume that is created.</summary>
@@ -33,8 +33,8 @@ public static class VolumeReference
     private const int ShownAtMost = 10;
 
     /// <remarks>
-    /// A whole UUID comes first, then an exact alias, then a prefix of a UUID. If two volumes match equally well, the answer is
-    /// the list, never a guess: the command that follows may be <c>delete</c>.
+    /// A whole UUID comes first, then an exact alias, then an image or a prefix of a UUID. If two volumes match equally well, the
+    /// answer is the list, never a guess: the command that follows may be <c>delete</c>.
     /// </remarks>
     public static VolumeResolution Resolve(string reference, IEnumerable<VolumeInfo> volumes)
     {
@@ -51,7 +51,8 @@ public static class VolumeReference
         }
 
         var named = all.Where(volume => volume.Alias == reference).ToImmutableArray();
-        var candidates = named.IsEmpty ? [.. all.Where(volume => IsPrefix(reference, volume))] : named;
+        var candidates = !named.IsEmpty ? named
+            : [.. uuid != Guid.Empty ? TopsOf(uuid, all) : all.Where(volume => IsPrefix(reference, volume))];
         return candidates switch
         {
             [var only] => new VolumeResolution.Found(only),
@@ -61,6 +62,18 @@ public static class VolumeReference
             _ => new VolumeResolution.Ambiguous(candidates,
                 $"'{Shown(reference)}' matches {candidates.Length} volumes; specify one by its uuid: {List(candidates)}"),
         };
+    }
+
+    /// <remarks>A snapshot that outlived its disk is no top: a guest must not start on it by the disk's name.</remarks>
+    public static List<VolumeInfo> TopsOf(Guid image, IEnumerable<VolumeInfo> all)
+    {
+        var layers = all.Where(volume => volume.Slot?.Image == image && volume.Mark?.Kind != LiveKind.Spare).ToList();
+        if (layers.Exists(layer => layer.Tags.MovedFrom is null))
+        {
+            // An abandoned move may have left an outdated copy with the same image UUID.
+            layers.RemoveAll(layer => layer.Tags.MovedFrom is not null);
+        }
+        return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layers.Exists(above => above.Parent == layer.Uuid));
     }
 
     /// <summary>A name goes from one layer of a disk to the next by two writes. In between both have it.</summary>
@@ -75,7 +88,8 @@ public static class VolumeReference
 
     /// <summary>With what people know it by: of two that have one name, the uuid says nothing to them.</summary>
     private static string Tell(VolumeInfo volume) => volume.Slot is not { } slot ? volume.Name
-        : $"{volume.Name} ({(slot.Alias is { } alias ? $"'{alias}', " : "")}{SizeText.Format(slot.CapacityBytes)}{Made(slot.CreatedUnixSeconds)})";
+        : $"{volume.Name} ({(volume.Alias is { } alias ? $"'{alias}', " : "")}"
+            + $"{SizeText.Format(slot.CapacityBytes)}{Made(slot.CreatedUnixSeconds)})";
 
     private static string Made(long unixSeconds) => unixSeconds > 0 && unixSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
         ? string.Create(CultureInfo.InvariantCulture, $", created {DateTimeOffset.FromUnixTimeSeconds(unixSeconds):yyyy-MM-dd HH:mm} UTC") : "";

@@ -1,4 +1,5 @@
 using OvirtSpm.VolumeOps;
+using static OvirtSpm.Formats.Volume.VolumeReference;
 
 namespace OvirtSpm.Guests.Attachments;
 
@@ -27,16 +28,4 @@ static class DiskLookup
     public static IEnumerable<(Guid Id, VolumeInfo Top)> All(IReadOnlyList<VolumeInfo> all) =>
         all.Where(volume => volume.Slot is not null).GroupBy(volume => volume.Slot!.Image).Select(image => TopsOf(image.Key, [.. image]))
             .SelectMany(tops => tops.Select(top => (tops.Count == 1 ? top.Slot!.Image : top.Uuid, top)));
-
-    /// <remarks>A snapshot that outlived its disk is no top: a guest must not start on it by the disk's name.</remarks>
-    static List<VolumeInfo> TopsOf(Guid image, IReadOnlyList<VolumeInfo> all)
-    {
-        var layers = all.Where(volume => volume.Slot?.Image == image && volume.Mark?.Kind != LiveKind.Spare).ToList();
-        if (layers.Exists(layer => layer.Tags.MovedFrom is null))
-        {
-            // An abandoned move may have left an outdated copy with the same image UUID.
-            layers.RemoveAll(layer => layer.Tags.MovedFrom is not null);
-        }
-        return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layers.Exists(above => above.Parent == layer.Uuid));
-    }
 }

@@ -68,10 +68,10 @@ sealed class FileTable
         {
             return exact;
         }
-        // Whoever has neither this alias nor this beginning is no candidate.
+        // Only volumes with this alias, image or prefix are candidates.
         var namesakes = Called(name).Select(volume => volume.Uuid).ToHashSet();
-        return VolumeLookup.Find(reference, All.Where(volume =>
-            namesakes.Contains(volume.Uuid) || volume.Name.StartsWith(name, StringComparison.OrdinalIgnoreCase)));
+        return VolumeLookup.Find(reference, All.Where(volume => volume.Slot?.Image == uuid
+            || namesakes.Contains(volume.Uuid) || volume.Name.StartsWith(name, StringComparison.OrdinalIgnoreCase)));
     }
 
     /// <summary>Everything with this alias.</summary>
@@ -79,7 +79,13 @@ sealed class FileTable
     {
         lock (gate)
         {
-            return called.TryGetValue(alias, out var some) ? [.. some.Select(volume => all[PlaceOf($"{volume}")]).OrderBy(info => info.Name, StringComparer.Ordinal)] : [];
+            // The index has the stored aliases. In a disk from oVirt, NAME and NAME@SNAPSHOT may belong to other layers of the image.
+            return
+            [
+                .. new[] { alias, alias[..Math.Max(0, alias.LastIndexOf('@'))] }.SelectMany(name => called.GetValueOrDefault(name) ?? [])
+                    .SelectMany(volume => folders[volumes[volume].Folders[0]]).Distinct().Select(volume => all[PlaceOf($"{volume}")])
+                    .Where(info => info.Alias == alias).OrderBy(info => info.Name, StringComparer.Ordinal),
+            ];
         }
     }
 
@@ -115,6 +121,7 @@ sealed class FileTable
                 Unindex(gone);
                 all = all.RemoveAt(PlaceOf(gone.Info.Name));
                 Renew(volume);
+                RenewNames(folder);
             }
             foreach (var template in isFolderGone ? In(folder) : [])
             {
@@ -140,6 +147,16 @@ sealed class FileTable
         {
             Renew(volume.Uuid);
         }
+        RenewNames(volume.Folders[0]);
+    }
+
+    void RenewNames(string folder)
+    {
+        foreach (var info in OvirtNames.Apply([.. In(folder).Select(volume => all[PlaceOf(volume.Info.Name)])]))
+        {
+            var at = PlaceOf(info.Name);
+            all = ReferenceEquals(all[at], info) ? all : all.SetItem(at, info);
+        }
     }
 
     /// <summary>Of whatever is above this one the chain may be another now.</summary>
@@ -155,7 +172,7 @@ sealed class FileTable
                 var info = next[at];
                 if (((info.Parent != Guid.Empty && below.Contains(info.Parent)) || (info.Tags.PartOf is { } part && below.Contains(part))) && below.Add(info.Uuid))
                 {
-                    next[at] = Joined(volumes[info.Uuid]);
+                    next[at] = Joined(volumes[info.Uuid]) with { ImpliedDescription = info.ImpliedDescription };
                 }
             }
         }

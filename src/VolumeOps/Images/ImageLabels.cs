@@ -78,5 +78,5 @@ sealed class ImageLabels(ImageWork work)
 
     static VolumeSlot Renamed(VolumeSlot slot, string alias) => slot with { Description = DiskAlias.Rename(slot.Description, alias) };
 
-    static bool Fits(VolumeSlot slot) => slot.Longest().Write(new byte[SlotGeometry.TextBytes]) == SlotError.None;
+    public static bool Fits(VolumeSlot slot) => slot.Longest().Write(new byte[SlotGeometry.TextBytes]) == SlotError.None;
 }

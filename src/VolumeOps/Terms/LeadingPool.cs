@@ -47,6 +47,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         {
             await (isUrgent || request.OnlyReads ? parts : Full).Drift.BeforeAsync(request);
             await DomainRules.BeforeAsync(request, parts.Work, area, clock);
+            await ImpliedNames.StoreAsync(request, parts.Work);
             return await parts.Handlers.AnswerAsync(request, progress, stop);
         }
     }

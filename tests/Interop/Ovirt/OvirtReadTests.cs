@@ -26,7 +26,9 @@ public sealed class OvirtReadTests(OvirtTemplates templates) : IClassFixture<Ovi
             var seen = listed[volume.Name];
             Assert.Empty(seen.GetProperty("problems").EnumerateArray());
             Assert.Equal(
-                (volume.Image, volume.Parent, volume.Alias, volume.Cow ? "cow" : "raw", volume.CapacityGib * CliLun.Gib, volume.Extents * 128 * CliLun.Mib, (long)volume.SlotOf(version), "ready"),
+                (volume.Image, volume.Parent, volume.Role == "INTERNAL" ? "disk, today@disk" : volume.Alias,
+                    volume.Cow ? "cow" : "raw", volume.CapacityGib * CliLun.Gib, volume.Extents * 128 * CliLun.Mib,
+                    (long)volume.SlotOf(version), "ready"),
                 (Text(seen, "image"), seen.TryGetProperty("parent", out var parent) ? parent.GetString() : null, Text(seen, "alias"), Text(seen, "format"),
                     Number(seen, "virtualSizeBytes"), Number(seen, "allocatedBytes"), Number(seen, "slot"), Text(seen, "state")));
             Assert.Equal(volume.Role switch { "SHARED" => "template", "INTERNAL" => "internal", _ => "leaf" }, Text(seen, "role"));

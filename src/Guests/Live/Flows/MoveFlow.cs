@@ -42,7 +42,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var (slot, size) = (disk.Top.Slot!, disk.Image.SizeBytes);
         var isRaw = slot.Format == VolumeFormat.Raw && size % DomainLimits.ExtentBytes == 0;
         var arrival = new LiveStep.Arrival(
-            disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", slot.Description, keepsChain ? disk.Top.Parent : null);
+            disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", disk.Top.ImpliedDescription ?? slot.Description,
+            keepsChain ? disk.Top.Parent : null);
         var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, arrival, IsManaged: guest.LibvirtDomain is not null));
         Work.Keep(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path } });
         if (keepsChain && target.Below?.Count != disk.Volumes.Count - 1)

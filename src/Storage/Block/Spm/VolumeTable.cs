@@ -64,7 +64,9 @@ sealed class VolumeTable
             var joined = Join(group, lv);
             if (!IsTorn(joined, group))
             {
-                return joined;
+                // Its name depends on the layers above it, which its lineage lacks.
+                return joined.Slot?.Role == VolumeRole.Internal
+                    && (joined.ImpliedDescription is not null || OvirtNames.IsNamedByOvirt(joined)) ? View().Find(volume) : joined;
             }
         }
     }
