@@ -33,6 +33,9 @@ sealed class PipeTool : IAsyncDisposable
             : $"it exited with {process.ExitCode}";
     }
 
+    /// <summary>Its standard error after it has exited, whatever its exit code.</summary>
+    public Task<string> ErrorsAsync() => complaint.SentenceAsync(clock);
+
     /// <summary>Whoever waits for it, or for its output, is woken.</summary>
     public void Kill() => process.Kill();
 

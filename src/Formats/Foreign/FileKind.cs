@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
@@ -7,7 +8,7 @@ namespace OvirtSpm.Formats.Foreign;
 /// <param name="Name">With its article.</param>
 /// <param name="Advice">What to do if it is one.</param>
 /// <param name="Format">The format that it would be declared as; null when none of ours.</param>
-sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
+sealed partial record FileKind(string Name, string Advice, DiskFormat? Format = null)
 {
     const int LookedAt = 512;
 
@@ -28,16 +29,36 @@ sealed record FileKind(string Name, string Advice, DiskFormat? Format = null)
         (0, [.. "PK"u8, 3, 4], Packed("zip", "unzip")),
         (0, [.. "7z"u8, 0xbc, 0xaf, 0x27, 0x1c], Packed("7z", "7z x")),
         (257, [.. "ustar"u8], new("an archive (tar or OVA)", "unpack it first ('tar -xf'), or import an OVA with --format ova")),
-        .. new[] { "<!DOCTYPE", "<!doctype", "<html", "<HTML", "<?xml" }.Select(start =>
-            (0, Encoding.ASCII.GetBytes(start), new FileKind("a web page", "the download returned that instead of the disk image"))),
+        (0, [.. "Rar!"u8, 0x1a, 7], Packed("rar", "unrar x")),
+        (0, [0x89, .. "LZO"u8, 0], Packed("lzop", "lzop -d")),
+        (0, [.. "LZIP"u8], Packed("lzip", "lzip -d")),
+        (0, [.. "QED"u8, 0], Converted("a QED image", "qed")),
+        (0, [.. "WithoutFreeSpace"u8], Converted("a Parallels image", "parallels")),
+        (0, [.. "WithouFreSpacExt"u8], Converted("a Parallels image", "parallels")),
+        (0, [.. "VMA"u8, 0], new("a Proxmox VE backup (VMA)", "extract its disks first ('vma extract')")),
+        (0, [0xbe, 0xba, 0xfe, 0xca, 0, 0, 0, 0], SnapshotDelta),
+        (0, [.. "COWD"u8], SnapshotDelta),
+        (0, [.. "version https://git-lfs"u8], new("a Git LFS pointer", "fetch the file that it stands for ('git lfs pull')")),
     ];
+
+    static FileKind SnapshotDelta => new("the delta of a VMware snapshot", "consolidate the snapshots in VMware, then export the disk");
 
     public static async ValueTask<FileKind?> OfAsync(IImageArea area)
     {
         var start = new byte[Math.Min(area.SizeBytes, LookedAt)];
         await area.ReadAsync(0, start);
-        return Array.Find(known, one => start.Length >= one.At && start.AsSpan(one.At).StartsWith(one.Magic)).Kind;
+        return Array.Find(known, one => start.Length >= one.At && start.AsSpan(one.At).StartsWith(one.Magic)).Kind ?? OfText(start);
     }
+
+    static FileKind? OfText(byte[] start)
+    {
+        using var reader = new StreamReader(new MemoryStream(start), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
+        return WebPage().IsMatch(reader.ReadToEnd()) ? new("a web page", "the download returned that instead of the disk image") : null;
+    }
+
+    /// <summary>HTML, XML or JSON.</summary>
+    [GeneratedRegex("""^\s*(<(!doctype|!--|\?xml|html|head|body|meta|script|title|error)|\{\s*"\w+"\s*:)""", RegexOptions.IgnoreCase)]
+    private static partial Regex WebPage();
 
     static FileKind Packed(string by, string how) => new($"a file compressed with {by}", $"unpack it first ('{how}')");
 

@@ -24,6 +24,12 @@ static partial class VmdkHeader
         await area.ReadAsync(0, bytes);
         if (bytes.AsSpan().StartsWith("# Disk DescriptorFile"u8))
         {
+            if (HasParent().IsMatch(Encoding.Latin1.GetString(bytes)))
+            {
+                return new SourceCheck.Refused(
+                    "it is the descriptor of a VMware snapshot, and its parent's files have only the data from before that snapshot. " +
+                    "Consolidate the snapshots in VMware, or convert this file with 'qemu-img convert' where all of its files are");
+            }
             return new SourceCheck.Refused(
                 "it is only a VMDK descriptor: the disk data is in other files, which are not opened. Import its '-flat.vmdk' as raw if " +
                 "there is one, or convert it to a single file first (monolithicSparse or streamOptimized)");
@@ -77,6 +83,9 @@ static partial class VmdkHeader
 
     [GeneratedRegex(@"^\s*parentCID\s*=\s*ffffffff\s*$", RegexOptions.Multiline | RegexOptions.IgnoreCase)]
     private static partial Regex Parentless();
+
+    [GeneratedRegex(@"^\s*(parentFileNameHint|parentCID\s*=\W*(?!ffffffff)\w)", RegexOptions.Multiline | RegexOptions.IgnoreCase)]
+    private static partial Regex HasParent();
 
     [GeneratedRegex(@"^\s*(?:RW|RDONLY|NOACCESS)\s+\d+\s+(\w+)\b", RegexOptions.Multiline | RegexOptions.IgnoreCase)]
     private static partial Regex Extents();

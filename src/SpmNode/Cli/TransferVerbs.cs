@@ -24,7 +24,7 @@ static class TransferVerbs
     {
         var file = new Argument<string>("file")
         {
-            Description = "a file, a block device or an http(s):// address; gzip, xz and zstd files are unpacked",
+            Description = "a file, a block device or an http(s):// address; gzip, bzip2, xz, zstd, zip and tar files are unpacked",
         };
         var format = Format("the format of the unpacked file; it is never probed", required: true, "ova");
         var become = VolumeVerbs.FormatOption("--as");

@@ -13,7 +13,7 @@ sealed partial record Checksum(string Hex)
         Hex.Length switch { 40 => HashAlgorithmName.SHA1, 64 => HashAlgorithmName.SHA256, _ => HashAlgorithmName.SHA512 };
 
     /// <param name="typed">A digest, or the address or path of a list such as SHA256SUMS.</param>
-    /// <param name="file">The name to look for in a list.</param>
+    /// <param name="file">The path to look for in a list.</param>
     public static async Task<Checksum> ResolveAsync(string typed, string file, CancellationToken stop)
     {
         if (Typed().Match(typed.Trim()) is { Success: true } digest)
@@ -22,29 +22,31 @@ sealed partial record Checksum(string Hex)
         }
         var download = WebDownload.AddressOf(typed) is { } address ? new WebDownload(address) : null;
         await using var list = download ?? (File.Exists(typed) ? (Stream)File.OpenRead(typed) : throw Refusal.Invalid(
-            $"--checksum takes sha256: and 64 hex digits, sha512: and 128, or the address or path of a checksum file, not '{typed}'."));
+            "--checksum takes sha256: and 64 hex digits, sha512: and 128, or the address or path of a checksum file, "
+            + $"not '{WebDownload.Redact(typed)}'."));
         await (download?.OpenAsync(stop) ?? Task.CompletedTask);
-        return await FindAsync(list, file, stop) is { Hex.Length: >= 64 } found ? found : throw Refusal.NotFound(
-            $"{download?.Name ?? typed} has no SHA-256 or SHA-512 checksum for '{file}'. Check that it is the list for this image, "
-            + "or specify the checksum itself.");
+        return await FindAsync(list, file, stop, acceptsOnlyEntry: true) is { Hex.Length: >= 64 } found ? found : throw Refusal.NotFound(
+            $"{download?.Name ?? typed} has no SHA-256 or SHA-512 checksum for '{Path.GetFileName(file)}'. "
+            + "Check that it is the list for this image, or specify the checksum itself.");
     }
 
     /// <summary>Reads the GNU, BSD and OVF formats, or a digest alone. Other lines, such as a signature, are ignored.</summary>
-    public static async Task<Checksum?> FindAsync(Stream list, string file, CancellationToken stop)
+    /// <param name="acceptsOnlyEntry">A list of one file may have a build's name, while the image has a permanent one.</param>
+    public static async Task<Checksum?> FindAsync(Stream list, string file, CancellationToken stop, bool acceptsOnlyEntry = false)
     {
         var bytes = new byte[LongestListBytes];
         var length = await list.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, stop);
         using var reader = new StreamReader(new MemoryStream(bytes, 0, length));
-        var lines = (await reader.ReadToEndAsync(stop)).Split(['\r', '\n'], StringSplitOptions.TrimEntries)
-            .Select(line => Line().Match(line)).Where(line => line.Groups["hex"].Length is 40 or 64 or 128)
-            .Select(line => (Name: line.Groups["name"].Value.Split('/', '\\')[^1], Hex: line.Groups["hex"].Value.ToLowerInvariant()))
-            .ToList();
-        var digests = lines.Where(line => line.Name == file || lines is [("" or "-", _)]).Select(line => line.Hex).Distinct();
-        return digests.GroupBy(hex => hex.Length).MaxBy(same => same.Key)?.ToList() switch
+        var entries = EntriesOf(await reader.ReadToEndAsync(stop)).ToList();
+        var isSingle = entries.Select(entry => entry.Name).Distinct().ToList() is [var name] && (acceptsOnlyEntry || name is "" or "-");
+        var best = entries.GroupBy(entry => isSingle ? 1 : Similarity(entry.Name, file), entry => entry.Hex)
+            .Where(same => same.Key > 0).MaxBy(same => same.Key);
+        return best?.Distinct().GroupBy(hex => hex.Length).MaxBy(same => same.Key)?.ToList() switch
         {
             null => null,
             [var only] => new Checksum(only),
-            _ => throw Refusal.Invalid($"the checksum file has different checksums for '{file}'. Specify the right one with --checksum."),
+            _ => throw Refusal.Invalid(
+                $"the checksum file has different checksums for '{Path.GetFileName(file)}'. Specify the right one with --checksum."),
         };
     }
 
@@ -56,6 +58,36 @@ sealed partial record Checksum(string Hex)
                 + "Check that the checksum is for this version of the file, as it is published, and download it again.");
         }
     }
+
+    static IEnumerable<(string Name, string Hex)> EntriesOf(string text)
+    {
+        // Only a heading tells BLAKE2B or SHA-3 from a SHA-2 digest of the same length.
+        var isKnown = true;
+        foreach (var line in text.Split(['\r', '\n'], StringSplitOptions.TrimEntries))
+        {
+            if (Heading().Match(line) is { Success: true } heading)
+            {
+                isKnown = heading.Groups["known"].Success;
+            }
+            else if (isKnown && Line().Match(line).Groups is var groups && groups["hex"].Length is 40 or 64 or 128)
+            {
+                yield return (groups["name"].Value, groups["hex"].Value.ToLowerInvariant());
+            }
+        }
+    }
+
+    /// <returns>0 for another file. The longest entry that the file's path ends with ranks highest.</returns>
+    static int Similarity(string entry, string file)
+    {
+        static string[] Parts(string path) => [.. Uri.UnescapeDataString(path).Split('/', '\\').Where(part => part != ".").Reverse()];
+        var (listed, wanted) = (Parts(entry), Parts(file));
+        var common = listed.Zip(wanted).TakeWhile(pair => pair.First == pair.Second).Count();
+        return common > 0 ? 2 * common + (common == listed.Length ? 1 : 0)
+            : string.Equals(listed.FirstOrDefault(), wanted.FirstOrDefault(), StringComparison.OrdinalIgnoreCase) ? 1 : 0;
+    }
+
+    [GeneratedRegex(@"^#+\s*((?<known>SHA-?(1|256|512))|BLAKE\w+|SHA3[-_]\d+|WHIRLPOOL|RMD160|STREEBOG\d+)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Heading();
 
     [GeneratedRegex(@"^((sha-?256\s*[:=]\s*)?(?<hex>[0-9a-f]{64})|(sha-?512\s*[:=]\s*)?(?<hex>[0-9a-f]{128}))$", RegexOptions.IgnoreCase)]
     private static partial Regex Typed();

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Linux;
 using OvirtSpm.Qemu;
@@ -17,6 +18,8 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
     readonly TaskCompletionSource<ArrivingImage> arriving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     ScratchDirectory? directory;
     SparseFile? image;
+    IImageFile? verified;
+    bool isDecompressed;
 
     /// <summary>The path, or the address without its credentials.</summary>
     public string Name => name;
@@ -26,40 +29,83 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
     /// <summary>Completes during <see cref="RunAsync"/> if the image can be read while it is unpacked; otherwise never.</summary>
     public Task<ArrivingImage> Arriving => arriving.Task;
 
+    /// <summary>The local file was modified after its checksum was compared.</summary>
+    public bool HasChanged => verified?.HasChanged == true;
+
+    /// <summary>A local disk is unpacked only if its name says so: a guest may have written any first bytes.</summary>
     /// <remarks>A tree is unpacked by its domain.</remarks>
-    bool MayBeCompressed => format != "tree" && (address is not null
-        || File.Exists(name) && Path.GetExtension(name).ToLowerInvariant() is ".gz" or ".xz" or ".zst" or ".zstd");
+    public bool MayBeCompressed => format != "tree" && (address is not null || File.Exists(name) && (format == "ova"
+        || Path.GetExtension(name).ToLowerInvariant()
+            is ".gz" or ".xz" or ".zst" or ".zstd" or ".bz2" or ".zip" or ".tar" or ".tgz" or ".txz" or ".tzst" or ".tbz" or ".tbz2"));
 
     long StatedBytes => format == "ova" ? 0 : sizeBytes;
 
-    /// <returns>The temporary file.</returns>
+    /// <returns>A temporary file, or the local file itself if it is not compressed.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
-        var file = address is null ? Path.GetFileName(name) : Uri.UnescapeDataString(address.Segments[^1]);
+        var file = address is null ? Path.GetFullPath(name) : Uri.UnescapeDataString(address.AbsolutePath);
         var checksum = typedChecksum is null ? null : await Checksum.ResolveAsync(typedChecksum, file, stop);
-        var download = address is null ? null : new WebDownload(address);
-        await using var source = download ?? (Stream)File.OpenRead(name);
-        await (download?.OpenAsync(stop) ?? Task.CompletedTask);
+        if (address is null)
+        {
+            return await ReadFileAsync(name, checksum, stop);
+        }
+        await using var download = new WebDownload(address, isVerified: checksum is not null);
+        await download.OpenAsync(stop);
         // A server may mislabel an image; a checksum settles that.
-        if (download is { IsWebPage: true } && checksum is null)
+        if (download.IsWebPage && checksum is null)
         {
             throw Refusal.Conflict($"{name} is a web page, not a disk image. Use the address of the file itself, one that needs no login.");
         }
-        var length = source.CanSeek ? source.Length : download?.SizeBytes ?? 0;
-        var path = await TerminalProgress.RunAsync(download is null ? "unpacking" : "downloading", quiet, progress =>
-        {
-            void Report(long read) => progress.Report(length > 0 ? (double)read / length : 0);
-            return download is null ? UnpackAsync(new Unpacking(source, name, checksum, Report, stop), name, Task.CompletedTask)
-                : DownloadAsync(download, checksum, Report, stop);
-        });
-        return download is { IsOpenEnded: true } && checksum is null && image is null ? throw Refusal.Conflict(
+        var path = download.ContentEncoding is not null ? await DownloadEncodedAsync(download, checksum, stop)
+            : await WithProgressAsync("downloading", download.SizeBytes ?? 0, report => DownloadAsync(download, checksum, report, stop));
+        return download.IsOpenEnded && checksum is null && !isDecompressed ? throw Refusal.Conflict(
             $"the server does not report the length of {name}, so a truncated download would go unnoticed. Specify --checksum.") : path;
     }
 
     public void Dispose()
     {
+        verified?.Dispose();
         image?.Dispose();
         directory?.Dispose();
+    }
+
+    Task<T> WithProgressAsync<T>(string what, long length, Func<Action<long>, Task<T>> work) =>
+        TerminalProgress.RunAsync(what, quiet, progress => work(read => progress.Report(length > 0 ? (double)read / length : 0)));
+
+    async Task<string> ReadFileAsync(string path, Checksum? checksum, CancellationToken stop)
+    {
+        await using var source = File.OpenRead(path);
+        // A pipe can be read only once, and a node reads a tree later.
+        verified = source.CanSeek && format != "tree" ? ImageFile.Open(path) : null;
+        var isCopied = verified is null || MayBeCompressed && await Packing.OfAsync(verified) is not null;
+        return await WithProgressAsync(isCopied ? "unpacking" : "verifying", source.CanSeek ? source.Length : 0, async report =>
+        {
+            var reading = new Unpacking(source, name, checksum, report, stop) { IsVerified = typedChecksum is not null };
+            await (isCopied || checksum is null ? Task.CompletedTask : reading.VerifyAsync());
+            return isCopied ? await UnpackAsync(reading, path, Task.CompletedTask) : path;
+        });
+    }
+
+    /// <summary>Servers declare a Content-Encoding for files that are stored compressed too, so the checksum may fit either form.</summary>
+    async Task<string> DownloadEncodedAsync(WebDownload download, Checksum? checksum, CancellationToken stop)
+    {
+        if (download.ContentEncoding is not ("gzip" or "x-gzip" or "zstd"))
+        {
+            throw Refusal.Unsupported($"the server sends {name} with the Content-Encoding '{download.ContentEncoding}', which is not "
+                + "supported. Download it with 'curl --compressed', and import the file.");
+        }
+        using var hash = IncrementalHash.CreateHash(checksum?.Algorithm ?? HashAlgorithmName.SHA256);
+        using (var file = new SparseFile(Temporary("download"), name, StatedBytes))
+        {
+            isDecompressed = await WithProgressAsync("downloading", download.SizeBytes ?? 0, async report =>
+            {
+                var decoding = new Unpacking(download, name, null, report, stop) { IsVerified = checksum is not null, Hash = hash };
+                await decoding.WriteAsync(file, mayBeCompressed: true);
+                return decoding.IsCompressed;
+            });
+        }
+        var isVerified = Convert.ToHexStringLower(hash.GetHashAndReset()) == checksum?.Hex;
+        return await ReadFileAsync(Temporary("download"), isVerified ? null : checksum, stop);
     }
 
     /// <summary>The download runs ahead of its decompression, so the checksum and the unpacked size are known early.</summary>
@@ -80,7 +126,9 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
             }
             // From here on, the bar follows the decompression.
             (var report, progress) = (progress, _ => { });
-            var unpacked = await UnpackAsync(new Unpacking(file.Reader.Follow(), name, null, report, stop), path, fetching);
+            isDecompressed = true;
+            var unpacking = new Unpacking(file.Reader.Follow(), name, null, report, stop) { IsVerified = checksum is not null };
+            var unpacked = await UnpackAsync(unpacking, path, fetching);
             File.Delete(path);
             return unpacked;
         }
@@ -122,7 +170,7 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
         }
         using var file = ImageFile.Open(packed);
         return await Packing.OfAsync(file) is { Program: "xz" } && await XzIndex.UnpackedBytesAsync(file) is > 0 and var bytes
-            ? ArrivingImage.Raw(unpacked, bytes) : null;
+            && !await DiskArchive.IsArchiveAsync(unpacked) ? ArrivingImage.Raw(unpacked, bytes) : null;
     }
 
     /// <summary>A path in a directory that is deleted on disposal.</summary>

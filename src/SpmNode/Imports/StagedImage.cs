@@ -19,7 +19,10 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
         Description = "of the file as it is published: sha256:HEX, sha512:HEX, or the address or path of a list such as SHA256SUMS",
     };
 
-    public static Option<string> DiskOption { get; } = new("--disk") { Description = "for an OVA with several disks: number or file name" };
+    public static Option<string> DiskOption { get; } = new("--disk")
+    {
+        Description = "for an OVA, zip or tar archive with several disks: number or file name",
+    };
 
     /// <summary>False for a local file that can be read as it is.</summary>
     public bool IsNeeded => fetch.IsNeeded || format == "ova";
@@ -40,16 +43,19 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
 
     public async Task<ImageSource> OpenAsync(CancellationToken stop)
     {
-        if (parsed.GetValue(DiskOption) is not null && format != "ova")
-        {
-            throw Refusal.Invalid("--disk needs --format ova.");
-        }
         var name = fetch.Name;
-        var fetched = fetch.IsNeeded ? await FetchAsync(stop) : name;
-        var path = format == "ova" ? fetch.Temporary("disk") : fetched;
-        var declared = format != "ova" ? Declared(format) : await TerminalProgress.RunAsync("extracting", quiet, progress =>
-            OvaArchive.ExtractAsync(fetched, name, parsed.GetValue(DiskOption), path, sizeBytes, progress, stop));
+        if (WebDownload.AddressOf(typed) is null && typed.Contains("://", StringComparison.Ordinal) && !Path.Exists(typed))
+        {
+            throw Refusal.Unavailable($"{WebDownload.Redact(typed).Split('?')[0]} is neither a file nor an http or https address. "
+                + "Download the image, and import the file.");
+        }
+        var (path, declared) = await ExtractAsync(fetch.IsNeeded ? await FetchAsync(stop) : name, stop);
         var source = await ImageSource.OpenStillAsync(name, declared, ImageFile.Open(path));
+        if (fetch.HasChanged)
+        {
+            source.Dispose();
+            throw Refusal.Conflict($"{name} was modified while it was read. Stop the program that writes it, then import it again.");
+        }
         // The user has never seen this file, so a warning is not enough.
         if (IsNeeded && await SourceHeader.WhyNotRawAsync(source.File, declared) is { } why)
         {
@@ -70,4 +76,25 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
     public Task<string> FetchAsync(CancellationToken stop) => fetch.RunAsync(stop);
 
     public void Dispose() => fetch.Dispose();
+
+    /// <returns>The disk in an archive, or else the file itself.</returns>
+    async Task<(string Path, DiskFormat Format)> ExtractAsync(string file, CancellationToken stop)
+    {
+        var wanted = parsed.GetValue(DiskOption)?.Trim();
+        using var content = fetch.MayBeCompressed ? ImageFile.Open(file) : null;
+        if (format != "ova" && (content is null || !await DiskArchive.IsArchiveAsync(content)))
+        {
+            return wanted is null ? (file, Declared(format)) : throw Refusal.Invalid("--disk needs --format ova, or a zip or tar archive.");
+        }
+        var disk = fetch.Temporary("disk");
+        return (disk, await TerminalProgress.RunAsync("extracting", quiet, async progress =>
+        {
+            if (format == "ova")
+            {
+                return await new OvaArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes);
+            }
+            await new DiskArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes);
+            return Declared(format);
+        }));
+    }
 }

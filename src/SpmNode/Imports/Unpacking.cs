@@ -1,23 +1,46 @@
 using System.Security.Cryptography;
+using System.Text.RegularExpressions;
 using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>Reads a stream once: verifies its checksum, decompresses it, and writes the result to a file.</summary>
 /// <param name="progress">Receives the number of bytes read so far.</param>
-sealed class Unpacking(Stream source, string name, Checksum? checksum, Action<long> progress, CancellationToken stop)
+sealed partial class Unpacking(Stream source, string name, Checksum? checksum, Action<long> progress, CancellationToken stop)
 {
     readonly byte[] piece = new byte[SparseFile.PieceBytes];
     int count;
 
+    /// <summary>Whether the source is compared with a checksum, here or by the caller.</summary>
+    public bool IsVerified { get; init; } = checksum is not null;
+
+    /// <summary>Receives the source's bytes, for a caller that decides later whether they must match.</summary>
+    public IncrementalHash? Hash { get; init; }
+
+    /// <summary>Known once the stream has been written.</summary>
+    public bool IsCompressed { get; private set; }
+
     /// <param name="mayBeCompressed">False for a raw disk, whose guest may have written any first bytes.</param>
-    public Task WriteAsync(SparseFile target, bool mayBeCompressed)
+    public Task WriteAsync(SparseFile target, bool mayBeCompressed) => WriteAsync(target, () => mayBeCompressed ? Packing.Of(piece) : null);
+
+    /// <summary>Writes the output of a program that reads the stream.</summary>
+    public Task WriteAsync(SparseFile target, Packing filter) => WriteAsync(target, () => filter);
+
+    /// <summary>Only compares the checksum.</summary>
+    public async Task VerifyAsync()
+    {
+        await ReadAsync(stop);
+        await FeedAsync(() => { }, stop);
+    }
+
+    Task WriteAsync(SparseFile target, Func<Packing?> choose)
     {
         var reader = target.Reader;
         var writing = Task.Run(async () =>
         {
             await ReadAsync(stop);
-            var packing = mayBeCompressed ? Packing.Of(piece) : null;
+            var packing = choose();
+            IsCompressed = packing is not null;
             await (packing is null ? FeedAsync(() => target.Append(piece, count), stop) : DecompressAsync(packing, target));
         });
         writing.ContinueWith(reader.End, TaskScheduler.Default);
@@ -32,6 +55,7 @@ sealed class Unpacking(Stream source, string name, Checksum? checksum, Action<lo
         for (var total = 0L; count > 0; await ReadAsync(ended))
         {
             hash?.AppendData(piece, 0, count);
+            Hash?.AppendData(piece, 0, count);
             write();
             progress(total += count);
         }
@@ -40,14 +64,15 @@ sealed class Unpacking(Stream source, string name, Checksum? checksum, Action<lo
 
     async Task DecompressAsync(Packing packing, SparseFile target)
     {
-        string[] options = packing.Program == "xz" ? ["-dc", "--threads=0"] : ["-dc"];
-        await using var tool = new PipeTool(packing.Program, packing.Package, options, ThisHost.BootClock);
+        await using var tool = new PipeTool(packing.Program, packing.Package, packing.Options, ThisHost.BootClock);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         await using var killing = ended.Token.Register(tool.Kill);
         var feeding = Task.Run(async () =>
         {
             await using var input = tool.Input;
-            await FeedAsync(() => input.Write(piece, 0, count), ended.Token);
+            var isOpen = true;
+            // A tool may exit before the end of its input, but the checksum covers all of it.
+            await FeedAsync(() => isOpen = isOpen && TryWrite(input), ended.Token);
         });
         try
         {
@@ -63,13 +88,38 @@ sealed class Unpacking(Stream source, string name, Checksum? checksum, Action<lo
         {
             await Task.WhenAny(feeding);
         }
-        // A failed download makes the tool fail too, and a failed tool breaks the pipe: report the cause.
-        if (feeding.Exception?.InnerException is not Refusal && await tool.EndAsync(stop) is { } complaint)
+        // A failed download makes the tool fail too: report the cause.
+        await feeding;
+        var complaint = await tool.EndAsync(stop);
+        // gzip and bzip2 cannot tell appended metadata from a further stream with a damaged header; a checksum can.
+        var hasTrailer = TrailerWarning().IsMatch(await tool.ErrorsAsync());
+        if (hasTrailer && !IsVerified)
+        {
+            throw Refusal.Conflict($"{name} has extra data after its compressed stream, either metadata or an unreadable further part. "
+                + "Nothing was imported. Specify --checksum to confirm that the file is as it was published.");
+        }
+        if (complaint is not null && !hasTrailer)
         {
             throw Refusal.Damaged($"{name} is truncated or damaged ({complaint}). Nothing was imported; get the file again.");
         }
-        await feeding;
     }
+
+    bool TryWrite(Stream pipe)
+    {
+        try
+        {
+            pipe.Write(piece, 0, count);
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>That warning, and no other message.</summary>
+    [GeneratedRegex("^[^;]*trailing garbage[^;]*ignored$")]
+    private static partial Regex TrailerWarning();
 
     static void Drain(Stream output, SparseFile target)
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.RegularExpressions;
 using OvirtSpm.Qemu;
 using Polly;
 using Polly.Retry;
@@ -9,15 +10,22 @@ using Polly.Retry;
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>A file on a web server as one stream. A broken connection is resumed, provided that the file has not changed.</summary>
-sealed class WebDownload(Uri address) : ForwardStream
+/// <param name="isVerified">The caller compares a checksum, so a redirect may lead from https to http.</param>
+sealed partial class WebDownload(Uri address, bool isVerified = false) : ForwardStream
 {
+    const int MostRedirects = 50;
+
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>A wrong address fails within a second; a download that has begun gets a minute to continue.</summary>
     static readonly ResiliencePipeline opening = Retrying(2), resuming = Retrying(8);
 
-    readonly HttpClient http = new() { Timeout = Timeout.InfiniteTimeSpan };
+    readonly HttpClient http = new(new SocketsHttpHandler { AllowAutoRedirect = false, Proxy = ProxyRules.FromEnvironment })
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+    };
     readonly IncrementalHash received = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    readonly HashSet<string> mirrors = [];
     HttpResponseMessage? response;
     Stream? body;
     RangeConditionHeaderValue? version;
@@ -29,11 +37,18 @@ sealed class WebDownload(Uri address) : ForwardStream
 
     public bool IsWebPage => response?.Content.Headers.ContentType?.MediaType == "text/html";
 
+    /// <summary>The compression that the server declares, which is either the file's own or was added for the transfer.</summary>
+    public string? ContentEncoding => response?.Content.Headers.ContentEncoding.Select(coding => coding.ToLowerInvariant())
+        .FirstOrDefault(coding => coding is "gzip" or "x-gzip" or "zstd" or "br" or "deflate" or "compress");
+
     /// <summary>The end of the file cannot be told from a lost connection.</summary>
     public bool IsOpenEnded => SizeBytes is null && response?.Headers.TransferEncodingChunked != true;
 
     /// <summary>Without the password and the query, which may be a signature.</summary>
     public static string NameOf(Uri web) => web.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+
+    /// <summary>Removes the credentials from the addresses in a text.</summary>
+    public static string Redact(string text) => Login().Replace(text, "");
 
     /// <returns>Null for a path or another scheme.</returns>
     public static Uri? AddressOf(string typed) => typed.Trim().ToLowerInvariant().Split("://") is not ["http" or "https", _, ..] ? null
@@ -70,7 +85,8 @@ sealed class WebDownload(Uri address) : ForwardStream
         }
         catch (Exception failed) when (IsTransient(failed) && !stop.IsCancellationRequested)
         {
-            var why = failed is OperationCanceledException ? "the server does not respond" : failed.GetBaseException().Message.TrimEnd('.');
+            var why = failed is OperationCanceledException ? "the server does not respond"
+                : Redact(failed.GetBaseException().Message).TrimEnd('.');
             throw Refusal.Unavailable($"{Name} {(position > 0 ? $"was cut off after {position} bytes" : "cannot be downloaded")}: {why}. "
                 + (failed is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
                     ? "Check the server's certificate; add a private CA with update-ca-certificates."
@@ -95,11 +111,33 @@ sealed class WebDownload(Uri address) : ForwardStream
     }
 
     /// <remarks>Always from the original address: the target of a redirect may have expired.</remarks>
-    async Task<Stream> ConnectAsync(CancellationTokenSource silence)
+    async Task<(HttpResponseMessage Response, Uri From)> FollowRedirectsAsync(CancellationToken stop)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, address);
+        var target = address;
+        for (var count = 0; count < MostRedirects; count++)
+        {
+            using var request = RequestFor(target);
+            var reply = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
+            if ((int)reply.StatusCode is < 300 or > 399 || !Uri.TryCreate(target, reply.Headers.Location, out var next))
+            {
+                return (reply, target);
+            }
+            reply.Dispose();
+            target = next.Scheme == "https" || next.Scheme == "http" && (isVerified || target.Scheme == "http") ? next
+                : throw Refusal.Unavailable($"{Name} redirects to {NameOf(next)}, which is not https. "
+                    + (next.Scheme == "http" ? "Specify the checksum itself with --checksum to allow that." : "Download it separately."));
+        }
+        throw Refusal.Unavailable($"{Name} cannot be downloaded: the server redirects in a loop. Check the address.");
+    }
+
+    HttpRequestMessage RequestFor(Uri target)
+    {
+        var request = new HttpRequestMessage(HttpMethod.Get, target);
         request.Headers.UserAgent.ParseAdd("ovirt-spm");
-        if (Uri.UnescapeDataString(address.UserInfo) is { Length: > 0 } login)
+        request.Headers.AcceptEncoding.ParseAdd("identity");
+        // The login goes to no other server, and never from https to http.
+        var isSameServer = target.Authority == address.Authority && (target.Scheme == address.Scheme || target.Scheme == "https");
+        if (isSameServer && Uri.UnescapeDataString(address.UserInfo) is { Length: > 0 } login)
         {
             request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
         }
@@ -107,8 +145,13 @@ sealed class WebDownload(Uri address) : ForwardStream
         {
             (request.Headers.Range, request.Headers.IfRange) = (new RangeHeaderValue(position, null), version);
         }
+        return request;
+    }
+
+    async Task<Stream> ConnectAsync(CancellationTokenSource silence)
+    {
         response?.Dispose();
-        response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, silence.Token);
+        (response, var from) = await FollowRedirectsAsync(silence.Token);
         var (stream, content) = (await response.Content.ReadAsStreamAsync(silence.Token), response.Content.Headers);
         var current = response.Headers.ETag is { IsWeak: false } tag ? new RangeConditionHeaderValue(tag)
             : content.LastModified is { } time ? new RangeConditionHeaderValue(time) : null;
@@ -127,12 +170,20 @@ sealed class WebDownload(Uri address) : ForwardStream
                 throw new IOException("the server returned a wrong part of the file");
             case >= HttpStatusCode.InternalServerError or HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests:
                 throw new IOException($"the server returned {(int)response.StatusCode} {response.ReasonPhrase}");
+            case HttpStatusCode.NotFound when from.Authority != address.Authority && mirrors.Add(from.Authority):
+                // The redirector may choose another mirror next time.
+                throw new IOException($"the mirror {from.Authority} does not have the file");
             case var status:
+                var proxy = from.Scheme == "http" ? ProxyRules.FromEnvironment.GetProxy(from) : null;
                 throw new Refusal(status == HttpStatusCode.NotFound ? RefusalCode.NotFound : RefusalCode.Unavailable,
                     $"{Name} cannot be downloaded: the server returned {(int)status} {response.ReasonPhrase}"
-                    + $"{(response.Headers.Location is null ? "" : ", a redirect in a loop or from https to http")}. Check the address.");
+                    + (proxy is not null ? $" through the proxy {proxy.Authority}. Check the address, http_proxy and no_proxy."
+                        : status == HttpStatusCode.Unauthorized ? ". Check the user name and password." : ". Check the address."));
         }
     }
+
+    [GeneratedRegex("(?<=://).*@")]
+    private static partial Regex Login();
 
     /// <summary>The server sends the whole file again. Its beginning must be what has been received.</summary>
     async Task SkipReceivedAsync(Stream stream, CancellationTokenSource silence)
