@@ -83,9 +83,12 @@ public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequ
 /// <param name="Now">Domains of thin volumes only: do not wait until the template, <paramref name="Parent"/>, was fetched.</param>
 /// <param name="Unique">Refuse the creation if another volume has this alias.</param>
 /// <param name="Flat">Never part of a chain: its manager keeps snapshots inside the image, and the volume grows to hold them.</param>
+/// <param name="Replaces">For an upload to a shared domain: an inactive disk whose image and name the volume takes over once it is
+/// complete. The disk's former top stays as a snapshot.</param>
 public sealed record CreateVolumeRequest(
     string Volume, string? Image, long VirtualSizeBytes, string Format, string? Alias, bool NoZero = false, string? Request = null, string? Parent = null,
-    string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false, bool Unique = false, bool Flat = false)
+    string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false, bool Unique = false, bool Flat = false,
+    string? Replaces = null)
     : IPoolRequest<VolumeReply>, ITaskRequest
 {
     string ITaskRequest.Kind => Source is null ? "create" : "copy";

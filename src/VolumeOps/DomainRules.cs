@@ -65,13 +65,13 @@ static class DomainRules
         }
     }
 
-    /// <summary>A closed domain still accepts the volumes that snapshots and backups of its own disks need.</summary>
+    /// <summary>A closed domain still accepts the volumes that snapshots, backups and restores of its own disks need.</summary>
     public static void Admit(SpaceTags rules, VolumeSpec wanted, ImageOrigin origin)
     {
         RefuseSize(rules, wanted.CapacityBytes);
         var isNewDisk = LiveMark.Of(wanted.Slot(Guid.Empty, DateTimeOffset.UnixEpoch)) is { } mark
             ? mark.Kind == LiveKind.Arrival
-            : origin is not ImageOrigin.On { Parent.Slot.Role: not VolumeRole.Shared };
+            : !wanted.IsReplacement && origin is not ImageOrigin.On { Parent.Slot.Role: not VolumeRole.Shared };
         if (rules.IsClosed && isNewDisk)
         {
             throw new Refusal(RefusalCode.Conflict, $"volume {wanted.Name} was not created: the domain is closed and accepts no new disks. "

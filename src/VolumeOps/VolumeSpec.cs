@@ -18,6 +18,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public bool IsFlat { get; init; }
 
+    /// <summary>Created as a snapshot, so that its image has one top until <see cref="Images.DiskReplacement"/> switches.</summary>
+    public bool IsReplacement { get; init; }
+
     public string Name => Uuid.ToString();
 
     /// <summary>The most its LV may become.</summary>
@@ -65,7 +68,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             format,
             format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes) : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
             request.Alias,
-            request.NoZero) { IsFlat = request.Flat };
+            request.NoZero) { IsFlat = request.Flat, IsReplacement = request.Replaces is not null };
         if (wanted.Alias is { } alias)
         {
             // Told before an extent is given away for it.
@@ -88,6 +91,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     public VolumeSlot Slot(Guid domain, DateTimeOffset now)
     {
         var slot = IsFlat ? PlainSlot(domain, now).AsFlat() : PlainSlot(domain, now);
+        slot = IsReplacement ? slot.AsSnapshot(slot.CreatedUnixSeconds) : slot;
         return Amend?.Invoke(slot) ?? slot;
     }
 

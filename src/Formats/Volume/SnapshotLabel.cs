@@ -18,6 +18,8 @@ public static class SnapshotLabel
 
     public static VolumeSlot AsSnapshot(this VolumeSlot slot, long unixSeconds) => slot.WithOther(TimeKey, $"{unixSeconds}");
 
+    public static VolumeSlot AsTop(this VolumeSlot slot) => slot.WithOther(TimeKey, null);
+
     public static bool IsMerging(this VolumeSlot slot) => slot.Other(MergingKey) is not null;
 
     public static VolumeSlot WithMerging(this VolumeSlot slot, bool isMerging) => slot.WithOther(MergingKey, isMerging ? "1" : null);

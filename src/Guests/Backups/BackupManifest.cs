@@ -34,6 +34,14 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>The disk's top volume; null from earlier releases.</summary>
     public string? Volume { get; init; }
 
+    /// <summary>The format of that volume, <c>cow</c> or <c>raw</c>, which the guest's definition names.</summary>
+    public string? Format { get; init; }
+
+    public bool? Flat { get; init; }
+
+    /// <summary>The UUID of the disk's storage domain.</summary>
+    public string? Domain { get; init; }
+
     public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
 
     public static async Task<string> HashAsync(string path, CancellationToken stop)

@@ -24,6 +24,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     readonly DateTimeOffset taken = DateTimeOffset.UtcNow;
     readonly List<ExportTarget> targets = [];
     readonly List<(ExportTarget Target, BackupManifest Manifest, BackupReply Reply)> written = [];
+    string? domain;
 
     /// <summary>Whether the backups that <c>--since</c> refers to are compared with their checksums.</summary>
     public bool VerifiesChains { get; init; } = true;
@@ -31,6 +32,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     public async Task<IReadOnlyList<BackupReply>> FillAsync(string url, string? on, IProgress<double> progress, CancellationToken stop)
     {
         await using var node = TokenClient.OfUser(url);
+        domain = (await node.StatusAsync()).Domain;
         await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds }, on);
         try
         {
@@ -184,6 +186,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 Number = plan?.Number, Host = host, FileBytes = new FileInfo(targets[^1].Path).Length,
                 After = [.. earlier.Take(BackupOrder.Recorded).Select(one => one.Manifest.Id)],
                 Series = earlier is [var newest, ..] ? newest.Series : $"{Guid.NewGuid()}", Volume = volume.Volume,
+                Format = volume.Format, Flat = volume.Flat, Domain = domain,
             },
             new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, since, file, disk.SizeBytes, read, reason)));
     }

@@ -2,7 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
-using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
 
@@ -150,13 +150,17 @@ static class BackupVerbs
         };
         var checkpoint = new Option<string>("--checkpoint") { Description = "checkpoint to restore; the newest by default" };
         var disk = new Option<string>("--disk") { Description = "disk to restore, if the backup contains several" };
-        var alias = new Option<string>("--alias", "--name") { Description = "alias of the new volume" };
+        var alias = new Option<string>("--alias", "--name")
+        {
+            Description = "alias of the new volume; with --in-place, the disk to replace",
+        };
+        var inPlace = new Option<bool>("--in-place") { Description = "replace the content of the stopped disk, and keep the previous one" };
         var (become, lun, sectorSize, wait) = (VolumeVerbs.FormatOption("--as"), CommonOptions.Lun(), CommonOptions.SectorSize(), CommonOptions.Wait());
-        var command = new Command("restore", "Create a volume from a backup on this host.")
-            { backups, disk, checkpoint, alias, become, lun, url, sectorSize, wait, json };
+        var command = new Command("restore", "Restore a disk from a backup on this host.")
+            { backups, disk, checkpoint, alias, inPlace, become, lun, url, sectorSize, wait, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var (places, which, moment) = (parsed.GetValue(backups)!, parsed.GetValue(disk), parsed.GetValue(checkpoint)?.Trim());
+            var (places, which, moment) = (parsed.GetValue(backups)!, parsed.GetValue(disk)?.Trim(), parsed.GetValue(checkpoint)?.Trim());
             if (places is [var root] && Directory.Exists(root)
                 && !BackupManifest.FilesIn(root, "*.qcow2").Any(file => File.Exists(BackupManifest.PathOf(file))))
             {
@@ -174,11 +178,13 @@ static class BackupVerbs
                 await content.AddAsync(file, ImageFile.Open(file));
             }
             var (path, address) = CommonOptions.Target(parsed, lun, url);
-            await using var pool = path is null ? CommandPorts.OpenRemoteTransfer(address!)
-                : StorageKinds.Find(path, parsed.GetValue(sectorSize)).OpenTransfer(parsed.GetValue(wait));
-            var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, parsed.GetValue(become)!, parsed.GetValue(alias), Request: new RequestIds(0, Guid.NewGuid()).Next());
+            var place = path is null ? null : StorageKinds.Find(path, parsed.GetValue(sectorSize));
+            var target = DomainRoute.Current is { IsProvisional: true } ? null
+                : await RestoreTarget.ReadAsync(place, address, parsed.GetValue(wait));
             var source = new ImageSource(set[^1].File, DiskFormat.Raw, content, content.SizeBytes);
-            var volume = await TerminalProgress.RunAsync("restoring", parsed.GetValue(json), progress => pool.ImportAsync(request, source, progress, stop));
+            var format = parsed.GetResult(become) is { Implicit: false } ? parsed.GetValue(become) : null;
+            var volume = await new DiskRestore(set[^1].Manifest, source, parsed.GetValue(alias), format, parsed.GetValue(json), stop)
+                .RunAsync(target, parsed.GetValue(inPlace));
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });

@@ -18,6 +18,9 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All)
     /// <summary>The domain that the command works on.</summary>
     public DomainNode? Chosen { get; init; }
 
+    /// <summary>The user has named no domain, and the command chooses one itself after reading its input.</summary>
+    public bool IsProvisional { get; init; }
+
     /// <summary>The domain of the volume that <c>--from</c> or <c>--parent</c> names, if it is another one.</summary>
     public DomainNode? Origin { get; init; }
 

@@ -19,6 +19,10 @@ sealed class LocalCreation(
         {
             throw Refusal.Invalid("a volume is based on a parent or is a copy, not both.");
         }
+        if (request.Replaces is not null)
+        {
+            throw Refusal.Unsupported("'replaces' is only for domains on a LUN or in a directory.");
+        }
         if (request.Flat)
         {
             throw Refusal.Unsupported("--flat is only for domains on a LUN or in a directory. Omit it.");

@@ -32,6 +32,7 @@ static class ImpliedNames
         // An overlay on a top that stores its own name changes no other layer's name.
         CreateVolumeRequest { Parent: { } parent }
             when Find(parent, work) is not { Slot.Role: VolumeRole.Leaf, ImpliedDescription: null } => [parent],
+        CreateVolumeRequest { Replaces: { } disk } => [disk],
         // Deleting a layer by its UUID rolls the disk back. Deleting the disk by its name must not pass the name on to a snapshot.
         DeleteVolumeRequest { WithSnapshots: false } asked
             when !Guid.TryParse(asked.Volume, out var uuid) || work.Find(uuid) is null => [asked.Volume],

@@ -172,7 +172,9 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
                 {
                     // R41: an earlier release would stop its guest, or cut off its snapshots with 'volume reduce'.
                     await (request.Flat ? ReleaseGate.RequireAsync(area, "the flat volume was not created") : Task.CompletedTask);
-                    return await CreateAsync(request, id, origin, progress, stop);
+                    return await (request.Replaces is null ? CreateAsync(request, id, origin, progress, stop)
+                        : origin is null ? throw Refusal.Invalid("'replaces' applies only to uploads.")
+                        : new DiskReplacement(parts.Work).RunAsync(request, standby => CreateAsync(standby, id, origin, progress, stop)));
                 })),
             CreatedBefore);
 

@@ -1,0 +1,149 @@
+using OvirtSpm.Guests.Backups;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Writes a verified backup to a domain: as the lost original, as a new disk, or in place of a disk's content.</summary>
+/// <param name="alias">From <c>--alias</c>, or null.</param>
+/// <param name="format">From <c>--as</c>, or null.</param>
+sealed class DiskRestore(BackupManifest backup, ImageSource content, string? alias, string? format, bool quiet, CancellationToken stop)
+{
+    readonly RequestIds ids = new(0, Guid.NewGuid());
+
+    /// <param name="chosen">Null to choose among the host's domains.</param>
+    public async Task<VolumeReply> RunAsync(RestoreTarget? chosen, bool inPlace)
+    {
+        var others = await RestoreTarget.OthersAsync(chosen);
+        var all = others.Select(other => other.Value).Prepend(chosen).OfType<RestoreTarget>().ToList();
+        var volumes = all.SelectMany(domain => domain.Volumes).ToList();
+        if (inPlace && FindDisk(chosen is null ? all : [chosen]) is var (home, disk))
+        {
+            return await (home.IsLocal ? ReplaceLocalAsync(home, disk) : ReplaceAsync(home, disk));
+        }
+        // Two disks with one image UUID would have the same path.
+        var obstacle = volumes.Find(one => one.Image == backup.Image && (BackedUpDisk.IsTop(one) || one.Role == "template")) is { } there
+            ? $"'{there.Alias ?? there.Volume}' has the original's image UUID"
+            : others.FirstOrDefault(other => other.Value is null) is { } silent
+                ? $"the original may still exist in domain '{silent.Domain.Name}', which is attached but does not respond" : null;
+        if (inPlace && obstacle is not null)
+        {
+            throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
+                + "Name the disk to replace with --alias and --domain, or omit --in-place.");
+        }
+        if (chosen is null)
+        {
+            var node = await Placement.ChooseAsync([.. others.Select(other => other.Domain)],
+                [.. others.Where(other => other.Value is { } one && one.Domain.Domain == backup.Domain).Select(other => other.Domain)]);
+            chosen = await RestoreTarget.ReadAsync(null, node.Url, wait: false);
+        }
+        if (obstacle is null)
+        {
+            return await RecreateAsync(chosen, volumes);
+        }
+        Note($"creating a new disk, because {obstacle}");
+        return await ImportAsync(chosen, NewVolume(alias));
+    }
+
+    static void Note(string text) => Console.Error.WriteLine(PlainText.Line($"spm: {text}"));
+
+    CreateVolumeRequest NewVolume(string? name, string? formerFormat = null) =>
+        new($"{Guid.NewGuid()}", null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
+
+    /// <remarks>The image alone does not identify a disk: a clone of one of its snapshots has the same.</remarks>
+    (RestoreTarget Home, VolumeReply Disk)? FindDisk(List<RestoreTarget> domains)
+    {
+        bool IsMeant(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias
+            : top.Image == backup.Image && (top.Alias == backup.Alias || top.Volume == backup.Volume);
+        return domains.SelectMany(home => home.Volumes.Where(BackedUpDisk.IsTop).Where(IsMeant).Select(top => (home, top))).ToList() switch
+        {
+            [] => null,
+            [{ top.Format: "tree" }] => throw Refusal.Invalid($"'{alias}' is a container's tree, not a disk."),
+            [var only] => only,
+            var several => throw Refusal.Invalid($"several disks match: {string.Join(", ", several.Select(one => one.top.Volume))}. "
+                + "Give the UUID of the one to replace to --alias."),
+        };
+    }
+
+    async Task<VolumeReply> RecreateAsync(RestoreTarget target, List<VolumeReply> volumes)
+    {
+        var isNameTaken = alias is null && backup.Alias is not null && volumes.Exists(one => one.Alias == backup.Alias);
+        var request = NewVolume(isNameTaken ? null : alias ?? backup.Alias, backup.Format);
+        // On local storage, a volume is its own image. Elsewhere, NBD guests name the volume.
+        var uuid = target.IsLocal ? backup.Image : backup.Volume == backup.Image ? null : backup.Volume;
+        var restored = await ImportAsync(target, request with
+        {
+            Volume = uuid is null || volumes.Exists(one => one.Volume == uuid) ? request.Volume : uuid,
+            Image = backup.Image, Flat = backup.Flat == true && !target.IsLocal,
+        });
+        Note("the original is gone, so the restored disk has its image UUID"
+            + (isNameTaken ? $"; it has no alias, because another disk is named '{backup.Alias}'" : ""));
+        if (DomainRoute.Current is not null && !target.IsLocal && target.Domain.Domain != backup.Domain)
+        {
+            await RelinkAsync(target, restored);
+        }
+        return restored;
+    }
+
+    /// <summary>Each domain has its own paths. Only on this host: another one may still have the original's domain attached.</summary>
+    static async Task RelinkAsync(RestoreTarget target, VolumeReply restored)
+    {
+        try
+        {
+            await using var node = TokenClient.OfUser(target.Url!);
+            await node.FollowMoveAsync(new MovedDiskRequest(restored.Volume));
+        }
+        catch (Refusal failed)
+        {
+            Note($"warning: {failed.Message}");
+        }
+    }
+
+    async Task<VolumeReply> ReplaceAsync(RestoreTarget home, VolumeReply disk)
+    {
+        var restored = await ImportAsync(home, NewVolume(null, disk.Format) with { Replaces = disk.Volume });
+        if (restored.Image != disk.Image || restored.Snapshot == true)
+        {
+            throw Refusal.Conflict($"'{disk.Alias ?? disk.Volume}' was not replaced: the SPM was interrupted, or runs an earlier release. "
+                + $"The backup is in volume {restored.Volume}; delete that, and repeat the command with an up-to-date SPM.");
+        }
+        NotePrevious(disk.Volume);
+        return restored;
+    }
+
+    /// <summary>Copies on local storage share their blocks, so only the import takes time and space.</summary>
+    async Task<VolumeReply> ReplaceLocalAsync(RestoreTarget home, VolumeReply disk)
+    {
+        var name = disk.Alias ?? disk.Volume;
+        if (disk.ActiveOn is not [])
+        {
+            throw Refusal.Conflict($"'{name}' is active. Shut its guest down, and deactivate it first.");
+        }
+        var suffix = $"{Guid.NewGuid()}"[..8];
+        var staged = await ImportAsync(home, NewVolume($"{name}@restored-{suffix}"));
+        try
+        {
+            if (disk.State != "lost")
+            {
+                NotePrevious((await home.AskAsync(NewVolume($"{name}@replaced-{suffix}") with { Source = disk.Volume })).Volume);
+            }
+            await home.AskAsync(new DeleteVolumeRequest(disk.Volume));
+            var restored = await home.AskAsync(NewVolume(disk.Alias) with { Volume = disk.Volume, Source = staged.Volume });
+            await home.AskAsync(new DeleteVolumeRequest(staged.Volume));
+            return restored;
+        }
+        catch (Refusal failed)
+        {
+            throw new Refusal(failed.Code, $"{failed.Message} Delete the leftover volume {staged.Volume}, and repeat the command.");
+        }
+    }
+
+    static void NotePrevious(string volume) =>
+        Note($"the previous content is kept until you run: spm volume delete --with-snapshots {volume}");
+
+    async Task<VolumeReply> ImportAsync(RestoreTarget target, CreateVolumeRequest request)
+    {
+        await using var pool = target.OpenTransfer();
+        return await TerminalProgress.RunAsync("restoring", quiet, progress => pool.ImportAsync(request, content, progress, stop));
+    }
+}

@@ -1,0 +1,40 @@
+using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>A domain that a backup can be restored to, with its volumes at the start of the command.</summary>
+/// <param name="Place">Null if it is reached through a node.</param>
+sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainReply Domain, IReadOnlyList<VolumeReply> Volumes)
+{
+    /// <summary>Longer than for other commands: a late reply costs the restored disk its identity.</summary>
+    static readonly TimeSpan LeastTimeout = TimeSpan.FromSeconds(15);
+
+    public bool IsLocal => LocalDomain.Is(Domain.Kind);
+
+    public static async Task<RestoreTarget> ReadAsync(DomainPlace? place, string? url, bool wait)
+    {
+        await using var pool = place?.OpenReader() ?? TokenClient.OfUser(url!);
+        return new(place, url, wait, await pool.AskAsync(new GetDomainRequest()),
+            [.. (await pool.AskAsync(new ListVolumesRequest())).Where(volume => volume.State != "initializing")]);
+    }
+
+    /// <summary>The host's attached domains, except for the one that the user has chosen.</summary>
+    public static Task<Answer<DomainNode, RestoreTarget>[]> OthersAsync(RestoreTarget? chosen)
+    {
+        var attached = DomainRoute.Current?.All ?? DomainRoute.Of(HostDomains.Read()).All;
+        bool IsChosen(DomainNode domain) => chosen is not null && (domain.Url == chosen.Url
+            || domain.Local?.Options is { } options && (options.Uuid == chosen.Domain.Domain || options.Lun == chosen.Domain.Lun));
+        return DomainQuery.AskAsync(attached.Where(domain => !IsChosen(domain)), (domain, _) => ReadAsync(null, domain.Url, wait: false),
+            DomainQuery.Timeout > LeastTimeout ? DomainQuery.Timeout : LeastTimeout);
+    }
+
+    public async Task<T> AskAsync<T>(IPoolRequest<T> request)
+    {
+        await using var pool = Place?.OpenOffline(Wait) ?? TokenClient.OfUser(Url!);
+        return await pool.AskAsync(request, new Progress<double>());
+    }
+
+    public IFileTransfer OpenTransfer() => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(Url!);
+}
