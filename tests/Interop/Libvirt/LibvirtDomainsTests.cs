@@ -51,6 +51,17 @@ public sealed class LibvirtDomainsTests
             await starting.DoAsync("virsh start vm");
             await pool.WritesOnAsync(starting);
         }
+
+        // While 'main' is silent, a missing disk may be there. In place, the guest starts from its unchanged definition.
+        await a.DoAsync("virsh destroy vm");
+        await a.UntilAsync("no volume is active", "! spm volume list --domain next | grep host");
+        await a.DoAsync($"""
+            spm volume create gone --size 8M --domain next; spm volume backup db gone --domain next --to {pool.Folder}/backups
+            spm volume delete gone --domain next; spm volume restore {pool.Folder}/backups --disk db --in-place
+            """);
+        await a.RefusedAsync($"spm volume restore {pool.Folder}/backups --disk gone --in-place", "may still exist in domain 'main'");
+        await a.DoAsync(second == "block" ? "spm guest attach vm db --domain next; virsh start vm" : "virsh start vm");
+        await pool.WritesOnAsync(a);
     }
 
     static string Io(string disks, string command) =>
