@@ -9,6 +9,14 @@ sealed record ActiveVolume(Guid Volume, int Slot, bool ReadOnly, ILiveVolume Exp
     /// <summary>Its own lease is held while it is active.</summary>
     public bool IsExclusive => Lease is not null;
 
+    /// <summary>What it needs at most without fragmentation. The export's size is the limit beyond that (R45).</summary>
+    public required long NominalBytes { get; init; }
+
+    public bool IsFlat { get; init; }
+
+    /// <summary>As replies report it. A raw LV can be larger than its export.</summary>
+    public long MaximumBytes => Math.Max(NominalBytes, Math.Min(Export.SizeBytes, Export.Table.AllocatedBytes));
+
     /// <summary>A comma inside a value is written twice.</summary>
     string Path => Served.SocketPath.Replace(",", ",,", StringComparison.Ordinal);
 

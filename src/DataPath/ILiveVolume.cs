@@ -24,8 +24,11 @@ interface ILiveVolume
     /// <summary>Its guests go on when this process ends.</summary>
     bool OutlivesNode { get; }
 
-    /// <summary>Updates <see cref="SizeBytes"/> from the image, if the volume is flat.</summary>
-    Task<long> ReadMaximumAsync() => Task.FromResult(SizeBytes);
+    /// <summary>The largest size that it can take on while a guest has it open.</summary>
+    long AddressableBytes => long.MaxValue;
+
+    /// <summary>A write has failed for lack of space, and its guest does not seem to have repeated it successfully.</summary>
+    bool IsOutOfSpace => false;
 
     /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
     Task<GrowOutcome> GrowAsync(SegmentTable next);

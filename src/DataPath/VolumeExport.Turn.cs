@@ -12,6 +12,9 @@ public sealed partial class VolumeExport
 
     bool INbdExport.ReadOnly => !mayTurn;
 
+    // QEMU aborts when it reads beyond the size that it was told.
+    long ILiveVolume.AddressableBytes => options.AnnouncedBytes;
+
     long AnnouncedBytes => Math.Max(SizeBytes, mayTurn ? options.AnnouncedBytes : 0);
 
     /// <summary>G4: another host writes it, and its guest is about to come here. Writes wait until this host may write.</summary>
@@ -23,15 +26,6 @@ public sealed partial class VolumeExport
         StandBy(current);
         standby!.HoldsReads = holdsReads;
         return Task.FromResult(true);
-    }
-
-    async Task<long> ILiveVolume.ReadMaximumAsync()
-    {
-        if (options.ReadMaximum is { } read)
-        {
-            Volatile.Write(ref maximumBytes, Math.Max(await read(table), table.AllocatedBytes));
-        }
-        return SizeBytes;
     }
 
     public async Task TurnAsync(bool readOnly, long maximumBytes)

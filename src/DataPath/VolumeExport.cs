@@ -24,6 +24,9 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     volatile SegmentTable table;
     volatile bool closed;
 
+    /// <summary>The allocation when a write last failed for lack of space; -1 once a write has got beyond it.</summary>
+    long refusedAtBytes = -1;
+
     /// <param name="table">The live layout; it may be empty.</param>
     /// <exception cref="ArgumentException">Sizes are not whole sectors.</exception>
     public VolumeExport(
@@ -71,6 +74,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     /// <summary>Writes given to the device that have not returned.</summary>
     public int OutstandingWrites => issued.Count;
+
+    public bool IsOutOfSpace => refusedAtBytes >= 0 && !readOnly;
 
     bool ILiveVolume.OutlivesNode => false;
 
@@ -302,6 +307,10 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                 // It turned while this write waited for space.
                 return Answer(NbdError.NotPermitted);
             }
+            if (refusedAtBytes >= 0 && change.OffsetBytes + change.LengthBytes > refusedAtBytes)
+            {
+                refusedAtBytes = -1;
+            }
             var live = table;
             for (var done = 0L; done < change.LengthBytes;)
             {
@@ -344,8 +353,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     }
 
     NbdError? RefusalOfChange(long offsetBytes, long lengthBytes, NbdError pastTheEnd) =>
-        ReadOnly ? NbdError.NotPermitted
-        : Refusal(offsetBytes, lengthBytes, options.ReadMaximum is null ? SizeBytes : AnnouncedBytes, pastTheEnd);
+        ReadOnly ? NbdError.NotPermitted : Refusal(offsetBytes, lengthBytes, SizeBytes, pastTheEnd);
 
     NbdError? Refusal(long offsetBytes, long lengthBytes, long endBytes, NbdError pastTheEnd)
     {
@@ -373,6 +381,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     NbdError Answer(NbdError error)
     {
         metrics?.Failed(error.ToString());
+        refusedAtBytes = error == NbdError.NoSpace ? table.AllocatedBytes : refusedAtBytes;
         return error;
     }
 

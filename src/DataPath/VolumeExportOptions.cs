@@ -5,9 +5,6 @@ namespace OvirtSpm.DataPath;
 /// <param name="MaximumBytes">The most that may be written; whole sectors.</param>
 public sealed record VolumeExportOptions(string Name, long MaximumBytes)
 {
-    /// <summary>Reads the present maximum, if QEMU can raise it unannounced. Writes beyond the known one are then held.</summary>
-    public Func<SegmentTable, Task<long>>? ReadMaximum { get; init; }
-
     public bool ReadOnly { get; init; }
 
     /// <summary>Clients are told that they may write, also while writes are refused: QEMU never writes to what was read-only when it connected.</summary>

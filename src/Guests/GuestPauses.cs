@@ -1,4 +1,5 @@
 using System.Globalization;
+using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests;
 
@@ -6,6 +7,23 @@ namespace OvirtSpm.Guests;
 sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
 {
     long? since;
+
+    /// <summary>R45: why its storage has paused a guest, and what to do. Null if it has not.</summary>
+    public static string? Warning(string guest, GuestState state)
+    {
+        var detail = state.Detail.Length > 0 ? $": {state.Detail}" : null;
+        if (state.StandsOnError)
+        {
+            return $"guest '{guest}' is paused on a storage error{detail}";
+        }
+        var full = state.Disks.Where(disk => disk.PausedForSpace && disk.Phase != DiskPhase.Lost).MaxBy(disk => disk.Detail.Length);
+        return !state.Connected ? null
+            : full is not null ? $"guest '{guest}' is paused because volume {full.Volume.Volume} is out of space"
+                + (full.Detail.Length > 0 ? $": {full.Detail}" : detail ?? ". It resumes when the pending extend is granted")
+            : state.RunStatus == "io-error" ? $"guest '{guest}' is paused on an I/O error"
+                + (detail ?? ". Check the storage of its disks outside this domain, then resume it")
+            : null;
+    }
 
     /// <summary>Called from the guest's loop after every change.</summary>
     public void Saw(GuestState state)

@@ -59,6 +59,9 @@ sealed class GuestService(
     /// <summary>Those that stand because I/O on a disk of this pool failed.</summary>
     public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.StandsOnError).Select(guest => guest.Describe());
 
+    public IEnumerable<string> PauseWarnings =>
+        guests.Values.Select(guest => GuestPauses.Warning(guest.Name, guest.Watch.State)).OfType<string>();
+
     /// <summary>Begins to watch a guest; asking again changes what becomes of it after a storage error.</summary>
     public GuestReply Watch(WatchGuestRequest request)
     {
@@ -289,11 +292,10 @@ sealed class GuestService(
             return new GrowthDecision(input.AllocatedBytes + 1, Never);
         }
         // The threshold belongs to the size of now; the target is what is asked for once it is passed.
-        var (size, maximum, highest, rate, latency, sustained) = input;
+        var (size, maximum, highest, rate, latency, sustained, nominal) = input;
         var headroom = GrowthPolicy.HeadroomBytes(sustained, SpareBytes());
-        return new GrowthDecision(
-            policy.Next(size, maximum, rate, latency, highest, headroom).TargetBytes,
-            policy.ThresholdBytes(size, maximum, rate, latency, headroom));
+        var (target, threshold) = policy.Plan(size, nominal ?? maximum, maximum, rate, latency, highest, headroom);
+        return new GrowthDecision(target, threshold);
     }
 
     sealed class Watched

@@ -59,7 +59,8 @@ public class VolumeCatalogueTests
         AssertOnly(VolumeProblemKind.SlotOfAnother, Join(GoodTags, Slot with { Image = Guid.Parse(First) }));
         AssertOnly(VolumeProblemKind.SlotOfAnother, Join(GoodTags, Slot with { Domain = Guid.Parse(First) }));
         AssertOnly(VolumeProblemKind.Illegal, Join(GoodTags, Slot with { Legality = VolumeLegality.Illegal }));
-        AssertOnly(VolumeProblemKind.SizeMismatch, Join(GoodTags, Slot, size: 12 * GiB));
+        Assert.Empty(Join(GoodTags, Slot, size: 12 * GiB).Problems);
+        AssertOnly(VolumeProblemKind.SizeMismatch, Join(GoodTags, Slot, size: 177 * GiB));
         AssertOnly(VolumeProblemKind.SizeMismatch, Join(GoodTags, Slot with { Format = VolumeFormat.Raw }, size: GiB));
         Assert.Empty(Join(GoodTags, Slot with { Format = VolumeFormat.Raw }, size: 10 * GiB).Problems);
     }

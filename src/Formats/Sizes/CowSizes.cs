@@ -18,18 +18,29 @@ public static class CowSizes
     /// <summary>Beyond this the arithmetic below could overflow; far above any limit in use.</summary>
     public const long LargestCapacityBytes = 1L << 58;
 
-    /// <summary>The most a qcow2 volume can need: capacity × 1.1, for tables and bitmaps, rounded up to an extent.</summary>
+    private const int FragmentationFactor = 16;
+    private const long LargestFragmentationBytes = 8L << 40;
+
+    /// <summary>The nominal size, which holds any unfragmented image: capacity × 1.1, for tables and bitmaps, rounded up to an extent.</summary>
     public static long MaximumBytes(long capacityBytes, long extentBytes = DomainLimits.ExtentBytes)
     {
         var capacity = Checked(capacityBytes);
         return RoundUp(capacity + (capacity / 10) + (capacity % 10 == 0 ? 0 : 1), extentBytes);
     }
 
+    /// <summary>R45: how far a fragmented image may grow. The limit keeps a single guest from taking the whole pool.</summary>
+    /// <param name="nominalBytes">See <see cref="MaximumBytes"/>.</param>
+    public static long LimitBytes(long nominalBytes) =>
+        Math.Min(nominalBytes * FragmentationFactor, nominalBytes + LargestFragmentationBytes);
+
     /// <summary>The size to reduce a volume to (or to copy it into) when its content needs <paramref name="requiredBytes"/>.</summary>
     /// <param name="isLeaf">A leaf is written on, so it gets one chunk of room; nothing is added to an internal volume.</param>
     public static long OptimalBytes(
         long requiredBytes, long capacityBytes, bool isLeaf, long chunkBytes = GrowthPolicy.OvirtChunkBytes, long extentBytes = DomainLimits.ExtentBytes) =>
-        Math.Min(RoundUp(Checked(requiredBytes) + (isLeaf ? Checked(chunkBytes) : 0), extentBytes), MaximumBytes(capacityBytes, extentBytes));
+        Math.Min(
+            RoundUp(Checked(requiredBytes) + (isLeaf ? Checked(chunkBytes) : 0), extentBytes),
+            // R45: a fragmented image can end beyond the nominal size.
+            Math.Max(MaximumBytes(capacityBytes, extentBytes), RoundUp(requiredBytes, extentBytes)));
 
     /// <summary>A cow volume's capacity: rounded up to 4 KiB.</summary>
     public static long RoundCapacity(long bytes) => RoundUp(Checked(bytes), CapacityGranularityBytes);

@@ -105,6 +105,20 @@ public sealed record GrowthPolicy(
     public long? ThresholdBytes(long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long headroomBytes = 0) =>
         Threshold(sizeBytes, maximumBytes, Weigh(bytesPerSecond, latency, headroomBytes).WatermarkBytes);
 
+    /// <summary>R45: a volume stops at its nominal size. Only an image that reaches it gets more, at most a tenth at a time.</summary>
+    /// <returns>The next size, and the threshold for the present one.</returns>
+    public (long TargetBytes, long? ThresholdBytes) Plan(
+        long sizeBytes, long nominalBytes, long limitBytes, double bytesPerSecond, TimeSpan latency, long writtenBytes, long headroomBytes)
+    {
+        var isBeyond = sizeBytes >= nominalBytes;
+        var ceiling = Math.Min(limitBytes, isBeyond ? CowSizes.RoundUp(sizeBytes + (sizeBytes / 10), ExtentBytes) : nominalBytes);
+        var threshold = ThresholdBytes(sizeBytes, ceiling, bytesPerSecond, latency, headroomBytes);
+        return (
+            Next(sizeBytes, ceiling, bytesPerSecond, latency, writtenBytes, headroomBytes).TargetBytes,
+            // A disk that is merely full stays below this threshold.
+            isBeyond && threshold is { } usual ? Math.Max(usual, sizeBytes - (sizeBytes / 32)) : threshold);
+    }
+
     /// <summary>The free space at which is asked.</summary>
     public long WatermarkBytes(double bytesPerSecond, TimeSpan latency) => Weigh(bytesPerSecond, latency).WatermarkBytes;
 

@@ -11,7 +11,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///  16 u64 sequence number    24 u64 generation of the host id's lease
 ///  32 16B pool uuid          48 16B machine id
 ///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 4 spares a deposed SPM,
-///                                                           8 follows storage changes)
+///                                                           8 follows storage changes, 64 maps oversized volumes)
 ///  72 32B SHA-256 of the node key's SubjectPublicKeyInfo   104 32B the same of its next key, or zero
 /// 136 u16 port of messages   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
 /// 144 64B address            208.. not looked at, so that the record can grow
@@ -37,6 +37,10 @@ public sealed record MemberRecord(
     public const uint Version = 1;
     public const int MostAddressBytes = 64;
 
+    /// <summary>R45: its devices cover a volume that grows beyond its nominal size.</summary>
+    public bool MapsOversized { get; init; }
+
+    private const uint OversizedFlag = 64;
     private const ushort Member = 1;
     private const ushort Closed = 2;
     private const byte Protocol = 1;
@@ -76,7 +80,7 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt16LittleEndian(sector[66..], IsClosed ? Closed : Member);
         BinaryPrimitives.WriteUInt32LittleEndian(
             sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0)
-            | (FollowsStorageChanges ? StorageChangesFlag : 0));
+            | (FollowsStorageChanges ? StorageChangesFlag : 0) | (MapsOversized ? OversizedFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -124,7 +128,7 @@ public sealed record MemberRecord(
             return RecordError.BadField;
         }
 
-        record = parsed;
+        record = parsed with { MapsOversized = (flags & OversizedFlag) != 0 };
         return RecordError.None;
     }
 

@@ -146,9 +146,11 @@ internal static class VolumeJoin
                 "another program shrank it. 'spm metadata restore' restores earlier metadata; " +
                 "lvextend would allocate different extents, which contain stale data");
         }
-        else if (slot.Format == VolumeFormat.Cow && !slot.IsFlat() && sizeBytes > CowSizes.MaximumBytes(slot.CapacityBytes))
+        else if (slot.Format == VolumeFormat.Cow && !slot.IsFlat()
+            && CowSizes.LimitBytes(CowSizes.MaximumBytes(slot.CapacityBytes)) is var limit && sizeBytes > limit)
         {
-            add(VolumeProblemKind.SizeMismatch, $"its LV of {SizeText.Format(sizeBytes)} is larger than {SizeText.Format(CowSizes.MaximumBytes(slot.CapacityBytes))}, the most it can need");
+            add(VolumeProblemKind.SizeMismatch,
+                $"its LV of {SizeText.Format(sizeBytes)} is larger than {SizeText.Format(limit)}, the most it can need");
         }
     }
 }

@@ -75,12 +75,14 @@ public sealed record DiskWatch
         DiskPhase.Implausible => $"a write ends at byte {HighestBytes}, far beyond the volume's {AllocatedBytes} bytes and its next size; "
             + "the volume was not extended. The image may be corrupt: check it with 'qemu-img check'",
         DiskPhase.Full when !HasSpace => $"the guest is paused and the volume is at its maximum of {MaximumBytes} bytes; "
-            + "raise the maximum, because freeing space inside the guest does not help",
+            + $"if the disk is thin, run 'spm volume compact {Volume.Volume}'; if it is raw, free up space on the storage array",
         _ => "",
     };
 
     /// <summary>Number of the request that waits for its answer; null when none does.</summary>
     public long? OpenRequest => Request is Ask.Open ? LastRequest : null;
+
+    private long? NominalBytes { get; init; }
 
     private bool Attached { get; init; }
 
@@ -147,6 +149,7 @@ public sealed record DiskWatch
         // R12: no size goes back, whatever a late reader says.
         AllocatedBytes = Math.Max(AllocatedBytes, attached.Sizes.AllocatedBytes),
         MaximumBytes = Math.Max(attached.Sizes.MaximumBytes, attached.Sizes.AllocatedBytes),
+        NominalBytes = attached.Sizes.NominalBytes,
         HighestBytes = Math.Max(HighestBytes, attached.Sizes.HighestWrittenBytes),
         ThresholdBytes = attached.ArmedBytes > 0 ? attached.ArmedBytes : null,
         SettingBytes = null,
@@ -190,7 +193,8 @@ public sealed record DiskWatch
     {
         if (!Attached)
             return new(this, []);
-        var decision = policy(new(AllocatedBytes, MaximumBytes, HighestBytes, BytesPerSecond, ExtendLatency, SustainedBytesPerSecond));
+        var decision = policy(
+            new(AllocatedBytes, MaximumBytes, HighestBytes, BytesPerSecond, ExtendLatency, SustainedBytesPerSecond, NominalBytes));
         var wanted = decision.ThresholdBytes;
         var implausible = wanted is not null
             && HighestBytes - implausibleBytes > Math.Max(decision.TargetBytes, AllocatedBytes);

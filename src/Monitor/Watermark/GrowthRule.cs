@@ -7,7 +7,7 @@ namespace OvirtSpm.Monitor.Watermark;
 /// <param name="SustainedBytesPerSecond">See <see cref="SustainedGrowth"/>.</param>
 public readonly record struct GrowthInput(
     long AllocatedBytes, long MaximumBytes, long HighestWrittenBytes, double BytesPerSecond, TimeSpan ExtendLatency,
-    double SustainedBytesPerSecond = 0);
+    double SustainedBytesPerSecond = 0, long? NominalBytes = null);
 
 /// <summary>What a policy says about a volume of the given allocation.</summary>
 /// <param name="TargetBytes">Absolute size to ask for once the threshold is passed; the allocation itself when it cannot grow.</param>

@@ -18,6 +18,9 @@ interface IHostedPool : ITakeover
     /// <summary>What is wrong or weak with the storage, as this host sees it.</summary>
     IEnumerable<WarningReply> Warnings { get; }
 
+    /// <summary>A warning for each fragmented disk that this host writes to. The SPM reports those of the whole domain instead.</summary>
+    IReadOnlyList<string> FragmentedDisks => [];
+
     /// <summary>The domain's multipath devices; null where paths are not monitored.</summary>
     IReadOnlyList<MultipathReply>? Multipaths => null;
 

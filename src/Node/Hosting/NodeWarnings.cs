@@ -48,10 +48,7 @@ static class NodeWarnings
         Add(Note, node.People?.Problem);
         warnings.AddRange(node.Volumes.Warnings);
         warnings.AddRange(node.Attachments?.Warnings ?? []);
-        foreach (var guest in node.Guests.OnStorageError)
-        {
-            Add(Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}");
-        }
+        node.Guests.PauseWarnings.ToList().ForEach(paused => Add(Bad, paused));
         foreach (var (asked, watch) in node.Guests.Watches())
         {
             Add(Care, watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null);
@@ -68,7 +65,7 @@ static class NodeWarnings
         {
             Add(monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
         }
-        (node.Pool?.Warnings ?? []).ToList().ForEach(warning => Add(Care, warning));
+        (node.Pool?.Warnings ?? node.Volumes.FragmentedDisks).ToList().ForEach(warning => Add(Care, warning));
         if (node.Membership.Keeper?.Hosts.Snapshot()
                 .Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0 && !node.Membership.IsForgotten(host)) is { } used
             && VolumeWarnings.IsNear(used, HostIdChoice.Last))

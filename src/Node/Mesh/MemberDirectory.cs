@@ -152,7 +152,8 @@ sealed class MemberDirectory(
             MemberRecord? written = null;
             await membership.PublishMemberAsync(sequence => written = new MemberRecord(
                 ground.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached,
-                NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true));
+                NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
+                { MapsOversized = true });
             if (written is not null)
             {
                 lock (gate)

@@ -85,7 +85,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 }
                 await Protection.LiftAsync(
                     term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile."));
-                holds.Add(space.TryHold(volume.Name, most) ?? throw Refusal.Conflict(
+                // R45: a merge appends to a fragmented image, however long its file is.
+                holds.Add(space.TryHold(volume.Name, most + await LengthAsync(volume)) ?? throw Refusal.Conflict(
                     $"volume {volume.Name} is open in a program on one of the "
                         + $"hosts{(others.Count > 0 ? $"; {await NameAsync(others[0].HostId)} had it active" : "")}. Stop that program. "
                         + "If its host is down, the server releases the file within its lease time, usually 90 s."));
@@ -116,9 +117,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     {
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.
-        var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes
-            : slot.IsFlat() ? FileSpace.MostBytes(DomainLimits.LargestDiskBytes)
-            : FileSpace.MostBytes(Math.Max(slot.CapacityBytes, term.Settings.Space.MaxDiskBytes));
+        var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : CowSizes.LargestCapacityBytes;
         return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
     }
 
@@ -163,6 +162,9 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 + $"but the file system has {SizeText.Format(free)} free. Delete volumes, or enlarge it.");
         }
     }
+
+    async Task<long> LengthAsync(VolumeInfo volume) =>
+        (await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path))?.SizeBytes ?? 0;
 
     public override async Task ReduceAsync(VolumeInfo volume, long bytes)
     {

@@ -268,7 +268,8 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         {
             // Only what it lacks: a guest that wrote the same blocks again needs nothing, and a person merges to get space.
             var end = await tool.UnionEndAsync(work.Layer(top), work.Layer(below), capacity, stop);
-            needed = Math.Min(CowSizes.RoundUp(end, work.ExtentBytes), CowSizes.MaximumBytes(capacity, work.ExtentBytes));
+            needed = Math.Min(
+                CowSizes.RoundUp(end, work.ExtentBytes), CowSizes.LimitBytes(CowSizes.MaximumBytes(capacity, work.ExtentBytes)));
         }
         if (needed > below.AllocatedBytes)
         {

@@ -16,8 +16,6 @@ sealed class ImageReduction(ImageWork work, IImageTool tool, GrowthPolicy policy
         var used = await tool.EndOffsetAsync(work.Layer(volume), stop);
         var optimal = CowSizes.OptimalBytes(
             used, volume.Slot!.CapacityBytes, isLeaf: work.ChildrenOf(volume).Count == 0 && volume.Slot.Role == VolumeRole.Leaf, policy.MinimumChunkBytes, work.ExtentBytes);
-        // Clusters stay where they are when an internal snapshot is deleted, so an image can end beyond its present maximum.
-        optimal = Math.Max(optimal, CowSizes.RoundUp(used, work.ExtentBytes));
         if (optimal < volume.AllocatedBytes)
         {
             await work.ReduceAsync(volume, optimal);

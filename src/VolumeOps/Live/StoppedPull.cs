@@ -1,3 +1,5 @@
+using OvirtSpm.Formats.Domain;
+
 namespace OvirtSpm.VolumeOps.Live;
 
 /// <summary>Pulls the newest snapshot of an inactive disk, up to its verdict. <see cref="LiveConclusion"/> does the rest.</summary>
@@ -28,8 +30,8 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
     async Task CopyAsync(VolumeInfo upper, IProgress<double> progress)
     {
         var layers = work.Chain(upper).Select(work.Layer).ToList();
-        var most = CowSizes.MaximumBytes(upper.Slot!.CapacityBytes, work.ExtentBytes);
-        layers[0] = layers[0] with { SizeBytes = Math.Max(layers[0].SizeBytes, most) };
+        var most = CowSizes.LimitBytes(CowSizes.MaximumBytes(upper.Slot!.CapacityBytes, work.ExtentBytes));
+        layers[0] = layers[0] with { SizeBytes = Math.Max(Math.Min(layers[0].SizeBytes, DomainLimits.LargestDiskBytes), most) };
         var growing = Task.CompletedTask;
         try
         {

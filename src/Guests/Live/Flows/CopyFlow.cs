@@ -89,7 +89,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 Work.Waits(job.IoStatus == "nospace"
                     ? "the copy is out of space. The guest keeps running. Free up space in the pool, or cancel the task."
                     : "the copy hit a read or write error and is being retried.");
-                await MakeRoomAsync();
+                await (job.IoStatus == "nospace" ? MakeRoomAsync() : Task.CompletedTask);
                 guest.Watch.LookNow();
                 await Host.PauseAsync(ResumeAfter);
                 await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });

@@ -119,7 +119,10 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         try
         {
             var target = await other.AskAsync(new GetVolumeRequest($"{Work.Note.Disks[0]}"));
-            await other.AskAsync(new ExtendVolumeRequest(Math.Min(target.MaximumBytes, target.AllocatedBytes + StepBytes), null, null, null) { Volume = target.Volume });
+            // R45: the guest's discards are mirrored, so the copy can outgrow its nominal size.
+            var most = target.AllocatedBytes < target.MaximumBytes ? target.MaximumBytes : target.AllocatedBytes + 1;
+            var size = Math.Min(most, target.AllocatedBytes + StepBytes);
+            await other.AskAsync(new ExtendVolumeRequest(size, null, null, null) { Volume = target.Volume });
         }
         catch (Refusal)
         {

@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Qcow2;
-
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>Changes what this host may do with a volume that a guest has open.</summary>
@@ -25,7 +23,10 @@ sealed partial class VolumeActivator
             {
                 var view = there.ReadOnly ? await RaiseAsync(there, alone) : await LunReader.ViewAsync(domain);
                 await FollowAsync(there, view.Group);
-                await there.Export.TurnAsync(readOnly, SizeOf(view.Find($"{volume}"), view.Group));
+                var (found, extent) = (view.Find($"{volume}"), view.Group.ExtentSizeBytes);
+                var size = Math.Min(SizeOf(found, view.Group), there.Export.AddressableBytes);
+                await there.Export.TurnAsync(readOnly, Math.Max(size, DomainView.MaximumBytes(found, extent)));
+                there = there with { NominalBytes = DomainView.NominalBytes(found, extent) };
             }
             active[volume] = there with { ReadOnly = readOnly };
         }
@@ -93,9 +94,6 @@ sealed partial class VolumeActivator
             throw Refusal.Conflict($"volume {there.Volume} is active on {KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name)}; deactivate it there first.");
         }
     }
-
-    static Func<SegmentTable, Task<long>> MaximumOfFlat(VolumeSlot slot, long extentBytes) => async table =>
-        CowSizes.MaximumBytes(slot.Following(await Qcow2Sizes.ReadAsync(new VolumeImage(table))).ContentBytes(), extentBytes);
 
     SegmentTable TableOf(DomainView view, Guid volume) => domain.Devices.Table(view.Group, view.Group.Find(view.Find($"{volume}").Name)!);
 }

@@ -314,7 +314,7 @@ sealed partial class VolumeActivator(
         var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
         var mayTurn = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
-        var size = SizeOf(volume, group);
+        var (size, nominal) = (SizeOf(volume, group), DomainView.NominalBytes(volume, group.ExtentSizeBytes));
         var socket = SocketOf(volume.Uuid);
         // A map would show that rest, and the next extend would zero what a guest has written there.
         var isCutShort = table.AllocatedBytes > size;
@@ -339,25 +339,28 @@ sealed partial class VolumeActivator(
             await (again && IsDraining(group) ? mapped.RelocateAsync(group, lv, table) : Task.CompletedTask);
             var map = await mapped.OpenAsync(
                 group, lv, table, size, readOnly, isThin: isManaged || volume.Slot is { Format: VolumeFormat.Cow },
-                new TailOptions(holdLimit, growth(volume.Uuid), metrics, log), () => WrittenAsync(volume, table), mayTurn);
-            return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, map, map);
+                new TailOptions(holdLimit, growth(volume.Uuid), metrics, log)
+                    { NominalBytes = () => Find(volume.Uuid)?.NominalBytes ?? nominal },
+                () => WrittenAsync(volume, table), mayTurn);
+            return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, map, map) { NominalBytes = nominal };
         }
-        var options = new VolumeExportOptions(volume.Name, size)
+        var options = new VolumeExportOptions(volume.Name, readOnly ? DomainView.MaximumBytes(volume, group.ExtentSizeBytes) : size)
         {
             ReadOnly = readOnly,
             MayTurn = mayTurn,
-            AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0 : CowSizes.MaximumBytes(
-                volume.Slot.IsFlat() ? DomainLimits.LargestDiskBytes : SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes),
-            ReadMaximum = volume.Slot.IsFlatCow() ? MaximumOfFlat(volume.Slot!, group.ExtentSizeBytes) : null,
+            AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0
+                : Math.Max(size, CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes)),
             HoldLimit = holdLimit,
             Issue = lease is null ? null : lease.Issue,
         };
         var export = new VolumeExport(options, table, domain.Lun.SectorSize, growth(volume.Uuid), clock, metrics);
         var served = server.Serve(socket, export);
-        return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, export, served, lease);
+        return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, export, served, lease)
+            { NominalBytes = nominal, IsFlat = volume.Slot.IsFlatCow() };
     }
 
-    /// <remarks>What a raw LV has beyond its disk was not zeroed yet: an extend was cut short.</remarks>
-    static long SizeOf(VolumeInfo volume, VolumeGroup group) =>
-        Math.Max(DomainView.MaximumBytes(volume, group.ExtentSizeBytes), volume.Slot is { Format: VolumeFormat.Raw } ? 0 : volume.AllocatedBytes);
+    /// <remarks>QEMU resizes and snapshots a flat volume without notice, so only the SPM enforces its limit.</remarks>
+    static long SizeOf(VolumeInfo volume, VolumeGroup group) => Math.Max(
+        DomainView.LimitBytes(volume, group.ExtentSizeBytes),
+        volume.Slot.IsFlatCow() ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0);
 }

@@ -80,11 +80,18 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>
         VolumeDescription.Describe(volume, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
 
-    /// <summary>The most its LV may become; what it has when the slot cannot be believed.</summary>
-    public static long MaximumBytes(VolumeInfo volume, long extentBytes) => volume.Slot switch
+    /// <summary>The nominal size, or the allocation of a thin volume that has outgrown it.</summary>
+    public static long MaximumBytes(VolumeInfo volume, long extentBytes) =>
+        Math.Max(NominalBytes(volume, extentBytes), volume.Slot is { Format: VolumeFormat.Cow } ? volume.AllocatedBytes : 0);
+
+    /// <summary>R45: the most that writes can make it grow to.</summary>
+    public static long LimitBytes(VolumeInfo volume, long extentBytes) => volume.Slot is { Format: VolumeFormat.Cow }
+        ? Math.Max(volume.AllocatedBytes, CowSizes.LimitBytes(NominalBytes(volume, extentBytes))) : NominalBytes(volume, extentBytes);
+
+    /// <summary>What its LV needs at most without fragmentation; its allocation if the slot is invalid.</summary>
+    public static long NominalBytes(VolumeInfo volume, long extentBytes) => volume.Slot switch
     {
-        { } flat when flat.IsFlatCow() => Math.Max(volume.AllocatedBytes, CowSizes.MaximumBytes(flat.ContentBytes(), extentBytes)),
-        { Format: VolumeFormat.Cow } cow => CowSizes.MaximumBytes(cow.CapacityBytes, extentBytes),
+        { Format: VolumeFormat.Cow } cow => CowSizes.MaximumBytes(cow.ContentBytes(), extentBytes),
         { } raw => CowSizes.RawBytes(raw.CapacityBytes, extentBytes),
         null => volume.AllocatedBytes,
     };

@@ -54,7 +54,16 @@ sealed class VolumeGroupHost(
                 + "and no space is allocated on it")),
         .. domain.Devices.Short().Select(pv => new WarningReply(WarningReply.Bad,
             $"{domain.Devices.PathOf(pv)} was enlarged, but this host still sees its old size. {DomainDevices.RescanAdvice}")),
+        .. activator.Active.Where(one => one.Export.IsOutOfSpace && guests.NamesWith(one.Volume) is []).Select(one => new WarningReply(
+            WarningReply.Care, $"volume {one.Volume} ran out of space, and its guest is not watched, so it may be paused. After "
+                + "'spm guest watch', it resumes as soon as there is space. If it has exited, deactivate the volume")),
         .. Paths?.Warnings ?? [],
+    ];
+
+    public IReadOnlyList<string> FragmentedDisks =>
+    [
+        .. activator.Active.Where(one => !one.ReadOnly && one.MaximumBytes > one.NominalBytes)
+            .Select(one => Fragmentation.Warning($"{one.Volume}", one.Volume, one.MaximumBytes, one.NominalBytes, one.IsFlat)),
     ];
 
     public Task<TermStart> BeginAsync(PoolFence fence) => takeover.BeginAsync(fence);
@@ -160,6 +169,6 @@ sealed class VolumeGroupHost(
     }
 
     static ActiveVolumeReply Describe(ActiveVolume active) => new(
-        active.Volume.ToString(), active.ReadOnly, active.Served.SocketPath, active.Export.AllocatedBytes, active.Export.SizeBytes,
+        active.Volume.ToString(), active.ReadOnly, active.Served.SocketPath, active.Export.AllocatedBytes, active.MaximumBytes,
         active.Export.HeldWrites, 0, active.IsExclusive);
 }

@@ -2,6 +2,7 @@ using OvirtSpm.Api.Client;
 using OvirtSpm.Guests;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
@@ -80,6 +81,13 @@ sealed class VolumeGrowth(
             var objection = route is LeaderRoute.There ? await ObjectionAsync(volume, reply) : null;
             return (objection ?? await LoadAsync(volume, absoluteBytes, reply)) is { } refusal ? (null, refusal) : (reply, null);
         }
+        catch (Refusal capped)
+            when (capped.Code == RefusalCode.Invalid && !byPerson && absoluteBytes > activator().Find(volume)?.NominalBytes)
+        {
+            return (null, Refusal.NoSpace(
+                "its image is fragmented, and the SPM runs an earlier release, which does not extend it beyond 1.1 times its virtual "
+                + "size. Upgrade the SPM's host, or stop its node so that an upgraded host takes over."));
+        }
         catch (Refusal refusal)
         {
             return (null, refusal.Silence is { } why && route is LeaderRoute.There { Silence: { } spm } ? Refusal.Unavailable(spm.Describe(why)) : refusal);
@@ -148,18 +156,21 @@ sealed class VolumeGrowth(
         return reply is not null ? new ExtendAnswer.Extended(Writable(volume.Volume, reply)) : new ExtendAnswer.Refused(refusal!.Message);
     }
 
-    public async ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
-        volume.Domain == domain && activator().Find(volume.Volume) is { } there
-            ? new VolumeSizes(there.Export.AllocatedBytes, await there.Export.ReadMaximumAsync())
-            : null;
+    public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
+        new(volume.Domain == domain && activator().Find(volume.Volume) is { } there
+            ? new VolumeSizes(there.Export.AllocatedBytes, there.Export.SizeBytes, NominalBytes: WritableAtNominal(there))
+            : null);
+
+    static long WritableAtNominal(ActiveVolume there) =>
+        TailTable.WritableBytes(there.NominalBytes, there.Export.ReserveBytes, there.NominalBytes);
 
     /// <summary>For writes that wait behind the end of one volume.</summary>
     /// <param name="grew">Told the new size, so that the guest's threshold follows.</param>
     public IGrowthRequests ForHeldWrites(Guid volume, Action<long> grew) => new GrowthCallback(async (wanted, stop) =>
     {
         var there = activator().Find(volume);
-        var target = there is null ? wanted
-            : policy.Next(there.Export.AllocatedBytes, await there.Export.ReadMaximumAsync(), 0, TimeSpan.Zero, wanted).TargetBytes;
+        var target = there is null ? wanted : policy
+            .Plan(there.Export.AllocatedBytes, WritableAtNominal(there), there.Export.SizeBytes, 0, TimeSpan.Zero, wanted, 0).TargetBytes;
         var (reply, refusal) = await GrowToFitAsync(volume, wanted, Math.Max(target, wanted), stop);
         if (reply is null)
         {
@@ -172,9 +183,12 @@ sealed class VolumeGrowth(
     /// <summary>As much as would be good to have; when the pool has not that much, what is needed at least.</summary>
     async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> GrowToFitAsync(Guid volume, long neededBytes, long targetBytes, CancellationToken stop)
     {
-        var there = activator().Find(volume)?.Export;
+        var active = activator().Find(volume);
+        var there = active?.Export;
         var reserve = there?.ReserveBytes ?? 0;
-        long WithReserve(long bytes) => Math.Max(bytes, Math.Min(bytes + reserve, there?.SizeBytes ?? bytes));
+        // R45: the reserve alone does not take a volume beyond its nominal size.
+        var most = active is not null && there!.AllocatedBytes < WritableAtNominal(active) ? active.NominalBytes : there?.SizeBytes;
+        long WithReserve(long bytes) => Math.Max(bytes, Math.Min(bytes + reserve, most ?? bytes));
 
         var asked = WithReserve(targetBytes);
         var answer = await TryGrowAsync(volume, asked, stop);

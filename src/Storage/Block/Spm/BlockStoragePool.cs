@@ -88,8 +88,10 @@ sealed class BlockStoragePool : LeadingPool
     /// <summary>Asked for every second, and costs a walk over all volumes.</summary>
     public override IReadOnlyList<string> Warnings =>
         (warnings is { } last && clock.GetElapsedTime(last.At) < WarningsLast ? last
-        : warnings = new(clock.GetTimestamp(),
-            [.. VolumeWarnings.Of(term.Volumes.View().Volumes, SlotGeometry.MaximumVolumes), .. fencing.Warnings])).Texts;
+        : warnings = new(clock.GetTimestamp(), WarningsOf(term.Volumes.View()))).Texts;
+
+    List<string> WarningsOf(DomainView view) =>
+        [.. VolumeWarnings.Of(view.Volumes, SlotGeometry.MaximumVolumes), .. Fragmentation.Warnings(view), .. fencing.Warnings];
 
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {

@@ -32,7 +32,8 @@ sealed class VolumeExtension(
             var sizes = await imager.SizesAsync(new ImageLayer(volume.Name, VolumeFormat.Cow, lv.SizeBytes, Segments(group, lv), false));
             volume = volume with { Slot = volume.Slot!.Following(sizes) };
         }
-        var slot = Check(volume, request.SizeBytes, extent);
+        var isOnDemand = request is { HostId: not null, ByPerson: false };
+        var slot = Check(volume, request.SizeBytes, extent, isOnDemand || volume.Mark?.Kind == LiveKind.Arrival);
         if (slot.Format == VolumeFormat.Raw)
         {
             term.Fence.RefuseInterim();
@@ -47,17 +48,38 @@ sealed class VolumeExtension(
         }
         // Extents that its host cannot reach would hold up its guest. A new device is the emptiest, so they would be given first.
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
-        return await CommitAsync(
+        var reply = await CommitAsync(
             volume, CowSizes.RoundUp(request.SizeBytes, extent) / extent, DomainView.MaximumBytes(volume, extent),
             request.HostId is null || request.ByPerson || IsCopiedTo(volume) ? SpaceUse.Person : SpaceUse.Guest, Answer(volume, id), reached);
+        if (reply.AllocatedBytes > DomainView.NominalBytes(volume, extent) && !slot.IsFlat())
+        {
+            await RefuseEarlierReadersAsync(volume, request.HostId);
+        }
+        return reply with { MaximumBytes = Math.Max(reply.MaximumBytes, reply.AllocatedBytes) };
+    }
+
+    /// <summary>R45: a guest that migrates to an earlier release would read zeros beyond the device that was set up for it there.</summary>
+    /// <remarks>Checked after the commit: a host that activates the volume later sees the new size (R10).</remarks>
+    async Task RefuseEarlierReadersAsync(VolumeInfo volume, int? writer)
+    {
+        var users = (await maps.ReadAllAsync()).UsersOf(volume.Tags.Slot!.Value);
+        foreach (var reader in users.Where(user => user.Use == SlotUse.ReadOnly && user.Host != writer))
+        {
+            if ((await new MemberRecordStore(term.Domain).ReadUpToAsync(reader.Host))[reader.Host - 1].Newest?.MapsOversized != true)
+            {
+                throw Refusal.NoSpace($"volume {volume.Name} is fragmented, and cannot use more space while it is active on host id "
+                    + $"{reader.Host}, which runs an earlier release. Cancel its migration, or deactivate it there.");
+            }
+        }
     }
 
     /// <summary>Told how many bytes a running guest has got, for the forecast of free space.</summary>
     public Action<long> GaveToGuest { get; init; } = _ => { };
 
     /// <summary>What can be said before anything is taken or written.</summary>
+    /// <param name="isOnDemand">The image needs the space, so it may exceed the nominal size (R45).</param>
     /// <returns>The volume's slot.</returns>
-    public static VolumeSlot Check(VolumeInfo volume, long size, long extent)
+    public static VolumeSlot Check(VolumeInfo volume, long size, long extent, bool isOnDemand = false)
     {
         if (size <= 0)
         {
@@ -72,11 +94,16 @@ sealed class VolumeExtension(
             // Up to its capacity it counts as written: extents given to it there would show what somebody else left in them.
             throw Refusal.Conflict($"volume {volume.Name} cannot be extended: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
-        if (slot.Format == VolumeFormat.Cow && DomainView.MaximumBytes(volume, extent) is var maximum && size > maximum)
+        if (slot.Format == VolumeFormat.Cow && isOnDemand && DomainView.LimitBytes(volume, extent) is var limit && size > limit)
+        {
+            throw Refusal.NoSpace($"volume {volume.Name} is so fragmented that it would exceed its limit of {SizeText.Format(limit)}. "
+                + $"{Fragmentation.Advice(volume.Uuid, slot.IsFlat())}.");
+        }
+        if (slot.Format == VolumeFormat.Cow && !isOnDemand && DomainView.MaximumBytes(volume, extent) is var maximum && size > maximum)
         {
             throw Refusal.Invalid(
-                $"volume {volume.Name} can use at most {SizeText.Format(maximum)} (its virtual size plus a tenth for qcow2 metadata), " +
-                $"not {SizeText.Format(size)}. Specify a smaller size.");
+                $"volume {volume.Name} can use at most {SizeText.Format(maximum)}, not {SizeText.Format(size)}: beyond its virtual size " +
+                "plus a tenth, it grows only when its guest needs the space. Specify a smaller size.");
         }
         if (slot.Format == VolumeFormat.Raw && CowSizes.RawBytes(size, extent) > DomainLimits.LargestDiskBytes)
         {

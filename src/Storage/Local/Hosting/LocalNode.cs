@@ -77,9 +77,7 @@ sealed class LocalNode : INodeService
     public StatusReply Status()
     {
         var now = last;
-        var warnings = refused.Warnings().Select(text => new WarningReply(WarningReply.Bad, text))
-            .Concat(guests.OnStorageError.Select(guest => new WarningReply(
-                WarningReply.Bad, $"guest '{guest.Name}' is paused on a storage error{(guest.Why is { } why ? $": {why}" : "")}")))
+        var warnings = refused.Warnings().Concat(guests.PauseWarnings).Select(text => new WarningReply(WarningReply.Bad, text))
             .Concat(now.Warnings.Append(SpaceMonitor.Warning(now.Space, space.Watch)).OfType<string>().Select(text => new WarningReply(space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care, text))).ToList();
         return new StatusReply(
             $"{store.Uuid}", 0, self.Name, HostLook.Leading, null, null, Endless, 0, self.Name, self.Url, null, now.Space.FreeBytes, 0, 0,

@@ -49,10 +49,14 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
                 return own;
             }
             var stack = isOpen
-                ? TailStack.Restore(mapper, identity, table.AllocatedBytes, maximumBytes, holds ? group.ExtentSizeBytes : null)
+                ? TailStack.Restore(
+                    mapper, identity, table.AllocatedBytes, maximumBytes, holds ? group.ExtentSizeBytes : null, tail.NominalBytes)
                     ?? throw Refusal.Conflict($"cannot activate volume {volume.Name}: it is held by device-mapper maps that this node did "
                         + "not create. Stop the program that uses them, then remove them with 'dmsetup remove'.")
-                : TailStack.Make(mapper, identity, table.AllocatedBytes, table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes, maximumBytes, group.ExtentSizeBytes, readOnly);
+                : TailStack.Make(
+                    mapper, identity, table.AllocatedBytes,
+                    table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes,
+                    maximumBytes, group.ExtentSizeBytes, readOnly, tail.NominalBytes);
             var guest = mapper.Find(TailLayers.GuestOf(identity).Uuid) ?? throw new IOException("another program removed it immediately");
             return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.MakeNode(guest), tail, clock);
         }

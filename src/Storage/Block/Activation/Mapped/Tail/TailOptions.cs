@@ -12,4 +12,7 @@ internal sealed record TailOptions(TimeSpan HoldLimit, IGrowthRequests Growth, E
 
     /// <summary>Between two questions, while the answer is <see cref="GrowthAnswer.Later"/>.</summary>
     public TimeSpan AskAgainAfter { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    /// <inheritdoc cref="ActiveVolume.NominalBytes"/>
+    public Func<long>? NominalBytes { get; init; }
 }

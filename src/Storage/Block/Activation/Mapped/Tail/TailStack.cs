@@ -23,6 +23,7 @@ internal sealed class TailStack
     private readonly string _number;
     private long _sizeBytes;
     private readonly long? _reserveBytes;
+    private Func<long>? _nominalBytes;
     private TailChain _chain;
     private (long EndBytes, string? Gate) _shaped;
     private long _allocatedBytes, _readableBytes;
@@ -38,6 +39,8 @@ internal sealed class TailStack
 
     /// <summary>Nothing is held then.</summary>
     public bool IsReadOnly { get; private set; }
+
+    public long SizeBytes => _sizeBytes;
 
     public bool IsDropped => _chain.IsDropped;
 
@@ -59,13 +62,17 @@ internal sealed class TailStack
 
     /// <summary>Above a volume's own map, of which nobody else has anything open.</summary>
     /// <param name="writtenBytes">Nothing behind them is in use.</param>
-    public static TailStack Make(IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long writtenBytes, long sizeBytes, long reserveBytes, bool readOnly = false)
+    public static TailStack Make(
+        IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long writtenBytes, long sizeBytes, long reserveBytes,
+        bool readOnly = false, Func<long>? nominalBytes = null)
     {
         var (guest, own) = (TailLayers.GuestOf(volume), Require(mapper, volume.Uuid));
         // R15: as much of its last extent as its guest has not written to.
-        var end = Math.Min(allocatedBytes, Math.Max(allocatedBytes - reserveBytes, CowSizes.RoundUp(writtenBytes, LargestSectorBytes)));
+        var writable = TailTable.WritableBytes(allocatedBytes, reserveBytes, nominalBytes?.Invoke());
+        var end = Math.Min(allocatedBytes, Math.Max(writable, CowSizes.RoundUp(writtenBytes, LargestSectorBytes)));
         var chain = new TailChain(end, [], IsDropped: true);
         var stack = new TailStack(mapper, volume, own.Number, chain, (end, null), allocatedBytes, sizeBytes, reserveBytes) { IsReadOnly = readOnly };
+        stack._nominalBytes = nominalBytes;
         stack.Hold(end);
         stack._shaped = (end, HeldGate(stack._chain));
         mapper.Create(guest.Name, guest.Uuid);
@@ -77,7 +84,8 @@ internal sealed class TailStack
     /// <summary>As an earlier life of this node left it, below whoever has it open: what waits there waits on.</summary>
     /// <param name="reserveBytes">Null: it holds nothing from now on.</param>
     /// <returns>Null when it is not as we make it.</returns>
-    public static TailStack? Restore(IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long sizeBytes, long? reserveBytes)
+    public static TailStack? Restore(
+        IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long sizeBytes, long? reserveBytes, Func<long>? nominalBytes = null)
     {
         var (layers, own) = (LayersOf(mapper, volume.Uuid), Require(mapper, volume.Uuid));
         if (layers.FirstOrDefault(map => TailLayers.IsGuest(map.Uuid)) is not { HasLive: true } guest || TailChain.Read(guest, own.Number, layers) is not { } chain)
@@ -87,6 +95,7 @@ internal sealed class TailStack
         var shaped = TailTable.ShapeOf(guest.Live, own.Number);
         var size = shaped.Gate is not null ? guest.Live.Sum(target => target.LengthSectors) * TailTable.SectorBytes : sizeBytes;
         var stack = new TailStack(mapper, volume, own.Number, chain, shaped, allocatedBytes, size, reserveBytes) { IsReadOnly = guest.ReadOnly };
+        stack._nominalBytes = nominalBytes;
         stack._readableBytes = guest.Live[0].Type == "delay" ? guest.Live[0].LengthSectors * TailTable.SectorBytes : 0;
         if (guest.HasInactive)
         {
@@ -154,7 +163,8 @@ internal sealed class TailStack
         if (!IsStandby)
         {
             // R15: the last extent is kept for the time when there is no answer, unless the guest was let into it already.
-            Open(allocatedBytes >= _sizeBytes ? _sizeBytes : Math.Max(_chain.EndBytes, allocatedBytes - ReserveBytes));
+            Open(allocatedBytes >= _sizeBytes ? _sizeBytes
+                : Math.Max(_chain.EndBytes, TailTable.WritableBytes(allocatedBytes, ReserveBytes, _nominalBytes?.Invoke())));
         }
     }
 

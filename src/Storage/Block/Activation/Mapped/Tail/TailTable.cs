@@ -7,6 +7,10 @@ internal static class TailTable
 {
     public const long SectorBytes = 512;
 
+    /// <summary>R15: where the reserve begins. At the nominal size, it shrinks so that a full, unfragmented image fits below it.</summary>
+    public static long WritableBytes(long allocatedBytes, long reserveBytes, long? nominalBytes) => allocatedBytes
+        - (allocatedBytes == nominalBytes ? Math.Min(reserveBytes, CowSizes.RoundUp(allocatedBytes / 40, 64 << 10)) : reserveBytes);
+
     /// <param name="volume">Number of the volume's own map.</param>
     /// <param name="gate">What takes requests behind <paramref name="endBytes"/>; null: the device ends there.</param>
     public static IReadOnlyList<MapTarget> Guest(string volume, long endBytes, string? gate, long sizeBytes) => gate is null

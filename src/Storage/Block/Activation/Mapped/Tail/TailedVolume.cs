@@ -54,6 +54,8 @@ internal sealed class TailedVolume : IMappedVolume
 
     public int HeldWrites => (int)(_waiting.Writes + (_stack.IsStandby ? _waiting.Reads : 0));
 
+    public bool IsOutOfSpace => _stack is { IsDropped: true, IsReadOnly: false, ReserveBytes: > 0 } && _stack.EndBytes < _stack.SizeBytes;
+
     public bool OutlivesNode => true;
 
     public async Task<GrowOutcome> GrowAsync(SegmentTable next)
@@ -227,6 +229,11 @@ internal sealed class TailedVolume : IMappedVolume
         if (_waiting.IsNone)
         {
             Ended("grown");
+            if (_stack.SizeBytes < SizeBytes && !_stack.IsStandby && _reshapingSince is null)
+            {
+                // R45: the maps of an earlier release end at the nominal size.
+                _stack.Turn(_stack.IsReadOnly, SizeBytes);
+            }
         }
         else if (_waitingSince is null)
         {
