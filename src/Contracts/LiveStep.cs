@@ -16,6 +16,9 @@ public abstract record LiveStep : IPoolRequest<LiveStepReply>
     /// <summary>Id of the guest's task; it names the host and the operation.</summary>
     public string Task { get; init; } = "";
 
+    /// <summary>The UUIDs of the physical volumes that the guest's host sees. New volumes are placed on these; null for any.</summary>
+    public IReadOnlyList<string>? Devices { get; init; }
+
     /// <summary>An empty volume on each disk of a snapshot.</summary>
     public sealed record Overlays(string Name, IReadOnlyList<NewLayer> Layers) : LiveStep;
 

@@ -91,6 +91,9 @@ public sealed record CreateVolumeRequest(
     string? Replaces = null)
     : IPoolRequest<VolumeReply>, ITaskRequest
 {
+    /// <inheritdoc cref="LiveStep.Devices"/>
+    internal IReadOnlyList<string>? Devices { get; init; }
+
     string ITaskRequest.Kind => Source is null ? "create" : "copy";
 
     /// <summary>All space of a volume may have to be zeroed.</summary>

@@ -53,6 +53,19 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
     }
 
+    public async Task<long> DataBytesAsync(ImageLayer image)
+    {
+        using var open = space.Open(image.Volume);
+        try
+        {
+            return await Qcow2Union.DataBytesAsync(Image(image));
+        }
+        catch (Qcow2Refused refused)
+        {
+            throw Refusal.Damaged($"the image of volume {image.Volume} is damaged: {refused.Message}. Nothing was written.");
+        }
+    }
+
     /// <summary>Nobody has it open, so its bytes are all where the extents are.</summary>
     VolumeImage Image(ImageLayer layer) => new(ServedLayers.Table(space, layer));
 

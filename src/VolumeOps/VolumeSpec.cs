@@ -23,6 +23,18 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public string Name => Uuid.ToString();
 
+    /// <summary>Its parent is about to be deleted, so it adds nothing to the over-commit.</summary>
+    public bool IsCompaction => Mark is { Kind: LiveKind.Overlay, Text: SnapshotLabel.Compaction };
+
+    /// <inheritdoc cref="CreateVolumeRequest.Devices"/>
+    public IReadOnlyList<string>? Devices { get; init; }
+
+    LiveMark? Mark => LiveMark.Of(Slot(Guid.Empty, DateTimeOffset.UnixEpoch));
+
+    public SpaceUse UseFor(ImageOrigin origin) =>
+        origin is ImageOrigin.Arrival || IsCompaction || Mark?.Kind is LiveKind.Spare or LiveKind.Arrival
+            ? SpaceUse.Maintenance : SpaceUse.Creation;
+
     /// <summary>The most its LV may become.</summary>
     public long MaximumBytes(long extentBytes) =>
         Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(CapacityBytes, extentBytes) : CowSizes.RawBytes(CapacityBytes, extentBytes);

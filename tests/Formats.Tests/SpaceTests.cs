@@ -28,6 +28,10 @@ public sealed class SpaceTests
 
     [Theory]
     [InlineData(10, 0, SpaceUse.Creation, 8)]      // 1 GiB of 10
+    [InlineData(10, 0, SpaceUse.Maintenance, 8)]
+    [InlineData(0, 0, SpaceUse.Maintenance, 4)]    // the default margin
+    [InlineData(0, 1, SpaceUse.Maintenance, 1)]    // a reserve replaces it
+    [InlineData(0, 0, SpaceUse.Creation, 0)]
     [InlineData(10, 0, SpaceUse.Person, 4)]
     [InlineData(10, 0, SpaceUse.Guest, 0)]
     [InlineData(10, 2048, SpaceUse.Creation, 16)]  // the larger counts

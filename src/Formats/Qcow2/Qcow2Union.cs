@@ -30,6 +30,18 @@ public static class Qcow2Union
         return end + ((more + Divide((end >> header.ClusterBits) + more, header.RefcountBlockEntries - 1)) << header.ClusterBits);
     }
 
+    /// <summary>The guest data in one image, without its backing file.</summary>
+    /// <exception cref="Qcow2Refused"/>
+    public static async ValueTask<long> DataBytesAsync(IImageArea image)
+    {
+        var bytes = 0L;
+        await foreach (var extent in Qcow2Map.ReadAsync(await Qcow2Image.OpenAsync(image)))
+        {
+            bytes += extent.Kind is MapKind.Data or MapKind.Compressed ? extent.Length : 0;
+        }
+        return bytes;
+    }
+
     /// <summary>Clusters and L2 tables of the lower image that have to be made for what the upper one holds.</summary>
     private static async ValueTask<(long Data, long Tables)> MissingAsync(Qcow2Image upper, Qcow2Image lower)
     {

@@ -7,7 +7,7 @@ namespace OvirtSpm.Formats.Sizes;
 /// <code>
 /// 0                        allocated                             size − reserve      size
 /// |========================|                                     |                   |
-///                           creations ------------------------->|
+///                           creations, maintenance ------------>|
 ///                           persons' extends ----------------------------->| half
 ///                           guests' extends ------------------------------------------>|
 /// </code>
@@ -17,6 +17,9 @@ namespace OvirtSpm.Formats.Sizes;
 /// <param name="PromisedBytes">What the volumes come to when each is as large as it can become.</param>
 public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long PromisedBytes, SpaceTags Rules, long ExtentBytes)
 {
+    private const int MarginPercent = 5;
+    private const long LargestMarginBytes = 4L << 30;
+
     /// <summary>Not allocated either, on devices that this host does not see: it gives nothing of it.</summary>
     public long UnseenBytes { get; init; }
 
@@ -31,6 +34,9 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>Kept for running guests: whole extents, never more than the pool.</summary>
     public long ReserveBytes => Reserve(SizeBytes, Rules, ExtentBytes);
 
+    /// <summary>R46: what maintenance may still allocate; negative once guests have used part of their reserve.</summary>
+    public long MaintenanceBytes => FreeBytes - Floor(SpaceUse.Maintenance, SizeBytes, Rules, ExtentBytes);
+
     /// <summary>What can be allocated before the warning level or the reserve is reached.</summary>
     public long SpareBytes =>
         Math.Max(0, Math.Min((long)((Int128)SizeBytes * Rules.WarnPercent / 100) - AllocatedBytes, FreeBytes - ReserveBytes));
@@ -41,7 +47,9 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>How much of it is to stay free when this one has taken what it wants.</summary>
     public static long Floor(SpaceUse use, long sizeBytes, SpaceTags rules, long extentBytes) => use switch
     {
-        SpaceUse.Creation => Reserve(sizeBytes, rules, extentBytes),
+        SpaceUse.Maintenance when rules is { ReservePercent: 0, ReserveMib: 0 } =>
+            Math.Min(sizeBytes / (100 / MarginPercent), LargestMarginBytes) / extentBytes * extentBytes,
+        SpaceUse.Maintenance or SpaceUse.Creation => Reserve(sizeBytes, rules, extentBytes),
         SpaceUse.Person => Reserve(sizeBytes, rules, extentBytes) / 2 / extentBytes * extentBytes,
         _ => 0,
     };

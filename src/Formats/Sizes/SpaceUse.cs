@@ -3,6 +3,9 @@ namespace OvirtSpm.Formats.Sizes;
 /// <summary>Who asks for extents. When space runs out, the first is refused first.</summary>
 public enum SpaceUse
 {
+    /// <summary>R46: merges, moves, drains, trims and backups. They leave the reserve, or a margin if none is set.</summary>
+    Maintenance,
+
     /// <summary>New volumes, snapshots, copies: they leave all of the reserve.</summary>
     Creation,
 

@@ -9,6 +9,9 @@ namespace OvirtSpm.Formats.Volume;
 /// </code></remarks>
 public static class SnapshotLabel
 {
+    /// <summary>The temporary snapshot of <c>spm volume compact</c>.</summary>
+    public const string Compaction = "spm-compact";
+
     private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING";
 
     public static bool IsSnapshot(this VolumeSlot slot) => slot.Other(TimeKey) is not null;

@@ -11,6 +11,15 @@ interface ILiveVolumes
     /// <summary>Guests open files, whose requests this node never sees.</summary>
     bool AreFiles { get; }
 
+    /// <inheritdoc cref="LiveStep.Devices"/>
+    IReadOnlyList<string>? Devices => null;
+
+    /// <summary>The space that this host can use, from the storage. Cheap enough to be polled.</summary>
+    Task<PoolSpace> SpaceAsync();
+
+    /// <summary>Opens an active volume for reading. It lacks what QEMU has not flushed.</summary>
+    IImageFile OpenImage(Guid volume);
+
     /// <summary>All of the pool, from the storage.</summary>
     Task<IReadOnlyList<VolumeInfo>> ReadAsync();
 

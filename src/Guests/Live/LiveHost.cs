@@ -49,7 +49,7 @@ sealed record LiveHost(
     /// <summary>Until an SPM has answered.</summary>
     public async Task AskSpmAsync(GuestTask task, LiveStep step)
     {
-        for (step = step with { Task = task.Id }; ; await PauseAsync(AskAgainAfter))
+        for (step = step with { Task = task.Id, Devices = Volumes.Devices }; ; await PauseAsync(AskAgainAfter))
         {
             try
             {

@@ -36,7 +36,8 @@ sealed record TaskNote(string Task, string Kind, string Guest, string Qmp, IRead
 /// <param name="Path">Of the target.</param>
 /// <param name="Copy">The task that copies the snapshots there.</param>
 /// <param name="Snapshots">Their UUIDs, from the top down.</param>
-sealed record MovePeer(string Url, string Task, string? Path = null, string? Copy = null, IReadOnlyList<Guid>? Snapshots = null);
+sealed record MovePeer(
+    string Url, string Task, string? Path = null, string? Copy = null, IReadOnlyList<Guid>? Snapshots = null, bool IsFile = false);
 
 /// <summary>One file for each task, beside the list of watched guests. They need to last only as long as the guests do.</summary>
 sealed class TaskNotes(string directory, ILogger log)

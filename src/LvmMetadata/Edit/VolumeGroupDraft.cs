@@ -61,8 +61,10 @@ public sealed partial class VolumeGroupDraft
     /// <param name="extents">At least 1.</param>
     /// <param name="createdAt">Whole seconds are kept.</param>
     /// <param name="placement">Exactly there and in one piece; NoSpace when that is not free.</param>
+    /// <param name="alsoSeen">As for <see cref="Extend"/>.</param>
     public EditOutcome CreateLinear(
-        string name, LvmUuid id, long extents, IEnumerable<string> tags, DateTimeOffset createdAt, string host, Placement? placement = null)
+        string name, LvmUuid id, long extents, IEnumerable<string> tags, DateTimeOffset createdAt, string host, Placement? placement = null,
+        Func<PhysicalVolume, bool>? alsoSeen = null)
     {
         var wanted = tags.Distinct().ToImmutableArray();
         var problem = From.WriteRefusal ?? GroupRules.NewVolumeNameProblem(From.Name, name) ?? TagsProblem(wanted) ?? SizeProblem(extents);
@@ -82,16 +84,18 @@ public sealed partial class VolumeGroupDraft
         {
             return refused;
         }
+        var given = alsoSeen is null ? free : free.Offering(Offered(alsoSeen));
         var runs = placement is { } place
-            ? ExtentAllocator.PlanAt(free, extents, place, out var after)
-            : ExtentAllocator.Plan(free, extents, null, out after);
+            ? ExtentAllocator.PlanAt(given, extents, place, out var after)
+            : ExtentAllocator.Plan(given, extents, null, out after);
         if (runs is null)
         {
-            return new EditOutcome.NoSpace(extents, placement is { } at ? free.GivableAt(at.PvIndex, at.StartExtent) : free.AllocatableExtents);
+            return new EditOutcome.NoSpace(
+                extents, placement is { } at ? given.GivableAt(at.PvIndex, at.StartExtent) : given.AllocatableExtents);
         }
         var volume = NewLinearVolume.Make(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, runs, wanted, createdAt, host, nextOrdinal);
         ids = ids!.Add(id);
-        free = after;
+        free = alsoSeen is null ? after : after.Offering(Offered(null));
         nextOrdinal++;
         Put(null, volume);
         return new EditOutcome.Done(extents);

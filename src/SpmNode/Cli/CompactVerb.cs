@@ -1,11 +1,12 @@
 using System.CommandLine;
+using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary><c>spm volume compact</c>: takes a snapshot and pulls it into the new volume, which gets only the clusters in use.</summary>
 static class CompactVerb
 {
-    const string Snapshot = "spm-compact";
+    const string Snapshot = SnapshotLabel.Compaction;
 
     public static Command Create()
     {
@@ -37,8 +38,17 @@ static class CompactVerb
         var left = snapshots.FirstOrDefault(one => one.Name == Snapshot);
         var above = left is not null ? top
             : await RunAsync(top, new GuestWork.Snapshot(Snapshot, "off"), new VolumeChange.Freeze(Snapshot));
-        var after = await RunAsync(above, new GuestWork.Merge(Snapshot, Pull: true, rate), new VolumeChange.Pull(Snapshot));
-        return (top.AllocatedBytes + (left?.AllocatedBytes ?? 0), after);
+        try
+        {
+            var after = await RunAsync(above, new GuestWork.Merge(Snapshot, Pull: true, rate), new VolumeChange.Pull(Snapshot));
+            return (top.AllocatedBytes + (left?.AllocatedBytes ?? 0), after);
+        }
+        catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
+        {
+            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {above.Volume}', or release the "
+                + $"partial copy with 'spm snapshot delete {above.Volume} {Snapshot}'.";
+            throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
+        }
 
         async Task<VolumeReply> RunAsync(VolumeReply on, GuestWork running, VolumeChange stopped)
         {

@@ -19,8 +19,9 @@ static class DrainPlan
         return [.. chains.Select(chain =>
         {
             var after = left.Values.Select(target => After(target.Domain, chain.FindAll(layer => !target.Has.Contains(layer.Volume))));
+            var fitting = after.Where(domain => domain.RoomBytes >= domain.MarginBytes);
             var withTemplate = left.Values.Where(target => target.Has.Contains(chain[^1].Volume)).Select(target => target.Domain.Node);
-            var chosen = Placement.Choose(after, [.. withTemplate], bytes: 0, slots: 0) ?? throw Refusal.NoSpace(
+            var chosen = Placement.Choose(fitting, [.. withTemplate], bytes: 0, slots: 0) ?? throw Refusal.NoSpace(
                 $"there is no room for {chain[0].Alias ?? chain[0].Volume} ({SizeText.Format(chain.Sum(layer => layer.AllocatedBytes))}). "
                 + $"The domain has {volumes.Count} volumes with {SizeText.Format(volumes.Sum(volume => volume.AllocatedBytes))} in all. "
                 + "Nothing was changed. Attach another domain, or free some space.");

@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps;
+
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>What decides whether a domain gets a new disk.</summary>
@@ -7,6 +9,9 @@ namespace OvirtSpm.SpmNode.Domains;
 sealed record Placement(
     DomainNode Node, bool IsShared, bool IsOpen, long RoomBytes, int FreeSlots, IReadOnlySet<string> Hosts, long? ExtentBytes = null)
 {
+    /// <summary>R46: the part of the room that moves leave to guests if no reserve is set.</summary>
+    public long MarginBytes { get; init; }
+
     public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(IEnumerable<DomainNode> domains) =>
         DomainQuery.AskAsync(domains, async (domain, _) =>
         {
@@ -17,7 +22,10 @@ sealed record Placement(
                 domain, !LocalDomain.Is(found.Kind), found.Space.State != "closed", found.Space.FreeBytes - found.Space.ReserveBytes,
                 found.FreeSlots ?? int.MaxValue,
                 (await hosts).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet(),
-                found.Kind == "block" ? found.ExtentSizeBytes : null);
+                found.Kind == "block" ? found.ExtentSizeBytes : null)
+            {
+                MarginBytes = found.Space.FreeBytes - found.Space.ReserveBytes - MaintenanceSpace.Of(found).MaintenanceBytes,
+            };
         });
 
     /// <param name="preferred">The domains that have the new volume's parent or source.</param>

@@ -93,7 +93,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
         var (rules, what) = (new FileSpaceRules(term), $"volume {wanted.Name} was not created");
-        using var promised = rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what);
+        using var promised = wanted.IsCompaction ? null : rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what);
         await rules.RefuseFullAsync(isWhole ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
         await SpaceReserve.AdjustAsync(term.Share);
         var operation = await term.BeginAsync(OperationKind.Create, id, wanted.Uuid, toBytes: wanted.CapacityBytes);

@@ -48,7 +48,7 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         var bytes = arrival.Volume.AllocatedBytes;
         using var open = work.Space.OpenNew(wanted.Name, path, bytes);
         SegmentReply[] segments = [FileSpace.Whole(wanted.Name, bytes)];
-        await arrival.Fill(segments, stop);
+        await work.CopyAboveReserveAsync(cancel => arrival.Fill(segments, cancel), stop);
         var image = new ImageLayer(wanted.Name, wanted.Format, bytes, segments, arrival.Volume.Slot.HasParent);
         // The other pool may have let any guest write any header.
         await imager.Content.CheckAsync([image]);

@@ -20,7 +20,7 @@ sealed class FileStoragePool : LeadingPool
     {
         (this.term, this.membership) = (term, membership);
         removal = new FileRemoval(term, () => work!);
-        work = new FileWork(term, space, uses, membership) { Remove = volume => removal.DeleteAsync(volume) };
+        work = new FileWork(term, space, uses, membership, clock) { Remove = volume => removal.DeleteAsync(volume) };
         disks = new DiskRemoval(work, (volume, asked, id, progress) => removal.DeleteAsync(volume, id, asked.Wipe, progress));
         creation = new FileCreation(term, work, imager, choice, clock);
         var images = new ImageChanges(work, imager, GrowthPolicy.Default);

@@ -4,8 +4,11 @@ using OvirtSpm.Leases.HostId;
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Work on volumes that are files: held by locks on them (F2), changed by renames (F1).</summary>
-sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership) : ImageWork(term.Journal, term.Fence)
+sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership, TimeProvider clock)
+    : ImageWork(term.Journal, term.Fence)
 {
+    static readonly TimeSpan SpacePoll = TimeSpan.FromMilliseconds(50);
+
     /// <summary>Files grow by themselves; what is reckoned for people is reckoned in these.</summary>
     public const long StepBytes = 1 << 20;
 
@@ -161,6 +164,33 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             throw Refusal.NoSpace($"volume {volume.Name} needs {SizeText.Format(bytes - volume.AllocatedBytes)} more, "
                 + $"but the file system has {SizeText.Format(free)} free. Delete volumes, or enlarge it.");
         }
+        MaintenanceSpace.Require(await SpaceAsync(), bytes - await LengthAsync(volume), $"volume {volume.Name} was not extended");
+    }
+
+    public override async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(await term.Share.SpaceAsync(), Rules, promisedBytes: 0);
+
+    public override async Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop)
+    {
+        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var copying = copy(cancel.Token);
+        try
+        {
+            while (await Task.WhenAny(copying, Task.Delay(SpacePoll, clock, CancellationToken.None)) != copying)
+            {
+                if (await SpaceAsync() is { MaintenanceBytes: < 0 } now)
+                {
+                    throw Refusal.NoSpace($"the copy was stopped: {MaintenanceSpace.Describe(now)}");
+                }
+            }
+        }
+        catch
+        {
+            cancel.Cancel();
+            // R13: its writes must have completed before the volumes are released.
+            await Task.WhenAny(copying);
+            throw;
+        }
+        await copying;
     }
 
     async Task<long> LengthAsync(VolumeInfo volume) =>

@@ -25,6 +25,9 @@ interface IImageTool
     /// <param name="capacityBytes">The disk it will have.</param>
     Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop);
 
+    /// <inheritdoc cref="Qcow2Union.DataBytesAsync"/>
+    Task<long> DataBytesAsync(ImageLayer image);
+
     /// <summary>Writes what the first layer holds into the second one. Done again after an interruption it ends the same.</summary>
     Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 

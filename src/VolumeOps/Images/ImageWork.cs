@@ -17,6 +17,11 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
 
     public abstract SpaceTags Rules { get; }
 
+    public abstract Task<PoolSpace> SpaceAsync();
+
+    /// <summary>R46: cancels a copy at the reserve, on storage where it takes space without asking.</summary>
+    public virtual Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop) => copy(stop);
+
     /// <summary>All of the domain as they are now.</summary>
     public abstract IReadOnlyList<VolumeInfo> Volumes { get; }
 
@@ -48,7 +53,7 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <summary>Changes what is said of it: one write, which happens or not.</summary>
     public abstract Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change);
 
-    /// <summary>Gives it more space, as a person asks for it.</summary>
+    /// <summary>Gives it more space for maintenance (R46).</summary>
     /// <param name="bytes">What it is to have then.</param>
     public abstract Task ExtendAsync(VolumeInfo volume, long bytes);
 

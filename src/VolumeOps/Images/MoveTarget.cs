@@ -23,6 +23,13 @@ abstract class MoveTarget(ImageWork work)
     /// <summary>From here on nobody else deletes them, and no second move of the same volumes takes one's copy for what a crash left.</summary>
     public IDisposable Lock(IEnumerable<Guid> volumes) => work.Locks.Take(volumes);
 
+    /// <summary>R46. How much of a raw volume takes space in a sparse file shows only during the copy.</summary>
+    public async Task RequireSpaceAsync(IReadOnlyList<MovedVolume> chain) => MaintenanceSpace.Require(
+        await work.SpaceAsync(),
+        chain.Where(volume => !BeginsEmpty || volume.Slot.Format == VolumeFormat.Cow)
+            .Sum(volume => CowSizes.RoundUp(volume.AllocatedBytes, ExtentBytes)),
+        $"volume {chain[0].Name} was not copied to the target domain");
+
     /// <summary>Prevents the deletion of a template until the volumes above it have arrived.</summary>
     public IDisposable KeepTemplate(Guid template)
     {

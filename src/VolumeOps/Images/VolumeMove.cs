@@ -168,6 +168,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
 
     async Task CopyAsync(ILeavingChain leaving, IProgress<double> progress, CancellationToken stop)
     {
+        await target.RequireSpaceAsync(leaving.Volumes);
         using var kept = leaving.Template is { } template ? await BringTemplateAsync(template, stop) : null;
         var (done, all) = (0L, 2 * leaving.Volumes.Sum(volume => volume.AllocatedBytes));
         try

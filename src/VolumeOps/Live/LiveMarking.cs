@@ -11,8 +11,9 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
     /// <param name="mark">Names the host and the operation.</param>
     public Task BeginAsync(LiveStep step, LiveMark mark) => step switch
     {
-        LiveStep.Overlays asked => OverlaysAsync(asked.Layers, mark with { Kind = LiveKind.Overlay, Text = SnapshotList.Checked(asked.Name, "snapshot") }),
-        LiveStep.Scratch asked => ScratchAsync(asked.Layers, mark with { Kind = LiveKind.Spare }),
+        LiveStep.Overlays asked => OverlaysAsync(
+            asked, mark with { Kind = LiveKind.Overlay, Text = SnapshotList.Checked(asked.Name, "snapshot") }),
+        LiveStep.Scratch asked => ScratchAsync(asked, mark with { Kind = LiveKind.Spare }),
         LiveStep.Arrival asked => ArrivalAsync(
             asked, mark with { Kind = LiveKind.Arrival, Text = asked.Parent is null ? "" : LiveMark.WithSnapshots }),
         LiveStep.Departure asked => DepartureAsync(
@@ -23,23 +24,23 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
     };
 
     /// <summary>An empty volume on another one, with the name of a disk.</summary>
-    public Task<VolumeInfo> OverlayAsync(NewLayer layer, VolumeInfo disk, LiveMark mark) => create(
-        new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null, Parent: $"{layer.Disk}"),
+    public Task<VolumeInfo> OverlayAsync(NewLayer layer, VolumeInfo disk, LiveMark mark, IReadOnlyList<string>? devices = null) => create(
+        new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null, Parent: $"{layer.Disk}") { Devices = devices },
         slot => mark.On(slot with { Description = disk.Slot!.Description, DiskType = disk.Slot.DiskType }));
 
-    async Task OverlaysAsync(IReadOnlyList<NewLayer> layers, LiveMark mark)
+    async Task OverlaysAsync(LiveStep.Overlays asked, LiveMark mark)
     {
-        using var locked = work.Locks.Take(layers.Select(layer => layer.Disk));
-        var missing = layers.Where(layer => work.Find(layer.Volume) is not { Tags.Initializing: false }).ToList();
+        using var locked = work.Locks.Take(asked.Layers.Select(layer => layer.Disk));
+        var missing = asked.Layers.Where(layer => work.Find(layer.Volume) is not { Tags.Initializing: false }).ToList();
         foreach (var layer in missing)
         {
             SnapshotList.CheckNew(await UsedAsync(layer.Disk, mark), work.Volumes, mark.Text);
         }
-        await Task.WhenAll(missing.Select(layer => OverlayAsync(layer, work.Find($"{layer.Disk}"), mark)));
+        await Task.WhenAll(missing.Select(layer => OverlayAsync(layer, work.Find($"{layer.Disk}"), mark, asked.Devices)));
     }
 
-    async Task ScratchAsync(IReadOnlyList<NewLayer> layers, LiveMark mark) =>
-        await Task.WhenAll(layers.Select(layer => create(new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null), mark.On)));
+    async Task ScratchAsync(LiveStep.Scratch asked, LiveMark mark) => await Task.WhenAll(asked.Layers.Select(layer =>
+        create(new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null) { Devices = asked.Devices }, mark.On)));
 
     async Task ArrivalAsync(LiveStep.Arrival asked, LiveMark mark)
     {
@@ -58,7 +59,8 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         }
         // QEMU writes all of a raw target.
         await create(
-            new($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true, Parent: asked.Parent?.ToString()),
+            new($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true, Parent: asked.Parent?.ToString())
+                { Devices = asked.Devices },
             slot => mark.On(slot with { Description = asked.Description }));
         // From here on, the mark of the top covers them.
         foreach (var snapshot in snapshots)

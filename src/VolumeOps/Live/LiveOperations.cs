@@ -32,7 +32,7 @@ sealed class LiveOperations
         drift = new ImageDrift(work, imager);
     }
 
-    StoppedSnapshots Stopped => new(work, marking, conclusion, drift, choice);
+    StoppedSnapshots Stopped => new(work, marking, conclusion, drift, imager, choice);
 
     public async Task<LiveStepReply> StepAsync(LiveStep step)
     {

@@ -22,15 +22,23 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
         var mark = new LiveMark(LiveKind.Pull, 0, operation, lower.Name);
         ImageWork.RefuseOverfull(upper, "cannot be merged", mark.On);
 
-        await CopyAsync(upper, progress);
+        await (lower.Slot!.Format == VolumeFormat.Cow ? MeasureAsync(upper, lower) : Task.CompletedTask);
+        await work.CopyAboveReserveAsync(stop => CopyAsync(upper, progress, stop), CancellationToken.None);
         await work.WriteSlotAsync(upper, slot => mark.On(ImageWork.Raise(slot, asked.ExpectedGeneration)));
         return upper.Uuid;
     }
 
-    async Task CopyAsync(VolumeInfo upper, IProgress<double> progress)
+    async Task MeasureAsync(VolumeInfo upper, VolumeInfo lower) => await MaintenanceSpace.RequireAsync(
+        await work.SpaceAsync(), lower.AllocatedBytes,
+        async () => await tool.UnionEndAsync(work.Layer(lower), work.Layer(upper), upper.Slot!.CapacityBytes, CancellationToken.None)
+            - upper.AllocatedBytes,
+        $"volume {upper.Name} was not merged");
+
+    async Task CopyAsync(VolumeInfo upper, IProgress<double> progress, CancellationToken stop)
     {
         var layers = work.Chain(upper).Select(work.Layer).ToList();
         var most = CowSizes.LimitBytes(CowSizes.MaximumBytes(upper.Slot!.CapacityBytes, work.ExtentBytes));
+        // The layer of a file has no size of its own.
         layers[0] = layers[0] with { SizeBytes = Math.Max(Math.Min(layers[0].SizeBytes, DomainLimits.LargestDiskBytes), most) };
         var growing = Task.CompletedTask;
         try
@@ -39,7 +47,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
             {
                 await (growing = work.ExtendAsync(upper, CowSizes.RoundUp(bytes, work.ExtentBytes)));
                 return work.Layer(upper).Segments;
-            }, work.MayWrite, progress);
+            }, () => !stop.IsCancellationRequested && work.MayWrite(), progress);
         }
         catch (Refusal)
         {

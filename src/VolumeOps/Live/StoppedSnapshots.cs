@@ -3,7 +3,8 @@ using OvirtSpm.Leases;
 namespace OvirtSpm.VolumeOps.Live;
 
 /// <summary>Snapshots of disks that no guest uses, up to their verdict. <see cref="LiveConclusion"/> does the rest.</summary>
-sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IChoice choice)
+sealed class StoppedSnapshots(
+    ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IVolumeImager imager, IChoice choice)
 {
     /// <returns>The new top of the first disk.</returns>
     public async Task<Guid> TakeAsync(VolumeChange.Freeze asked, ulong operation)
@@ -24,6 +25,12 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
             // Under the hold: no QEMU can change the image any more.
             await work.RefuseCoveredAsync(disk);
             await drift.FollowAsync(work.Find(disk.Name));
+            if (mark.Text == SnapshotLabel.Compaction && work.Find(disk.Name) is { Slot.Format: VolumeFormat.Cow } thin)
+            {
+                await MaintenanceSpace.RequireAsync(
+                    await work.SpaceAsync(), WithTables(thin.AllocatedBytes),
+                    async () => WithTables(await imager.Content.DataBytesAsync(work.Layer(thin))), $"volume {disk.Name} was not compacted");
+            }
         }
         var tops = await Task.WhenAll(disks.Select(disk => marking.OverlayAsync(new NewLayer(disk.Uuid, RandomIdentity.Guid(choice), 0), disk, mark)));
         await conclusion.NameSnapshotAsync(tops[0]);
@@ -58,4 +65,6 @@ sealed class StoppedSnapshots(ImageWork work, LiveMarking marking, LiveConclusio
         await conclusion.GiveUpAsync(disk, mark);
         return top.Uuid;
     }
+
+    static long WithTables(long dataBytes) => dataBytes + dataBytes / 1000 + (1 << 20);
 }

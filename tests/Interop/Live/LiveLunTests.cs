@@ -32,6 +32,29 @@ public sealed class LiveLunTests
         await pool.SpmAsync($"domain drain-device {lun}");
     });
 
+    [Fact]
+    public async Task Snapshots_and_backups_avoid_a_LUN_that_the_guests_host_lacks()
+    {
+        DemoTools.Need("qemu-system-x86_64");
+        var (cluster, nodes) = (await NodeCluster.CreateAsync(10 * Gib), new TestNode[2]);
+        await using var pool = new LivePool(cluster, nodes, new LiveMachine(cluster, "db"));
+        var hidden = NodeDevicesTests.Sparse(cluster.Run.At("hidden"), 20 * Gib);
+        nodes[0] = await NodeCluster.LeaderAsync([await cluster.StartAsync(1, "--device", hidden)]);
+        await pool.SpmAsync("volume create --alias db --size 100M");
+        await pool.SpmAsync($"domain add-device {hidden} --force");
+        File.Move(hidden, cluster.Run.At("elsewhere"));
+        nodes[1] = await cluster.StartAsync(2);
+        await NodeCluster.LeaderAsync(nodes);
+        await NodeCluster.AcquaintedAsync(nodes);
+        await pool.Guest.StartAsync(pool.Host);
+
+        await pool.RunAsync(new GuestWork.Snapshot("s1"));
+        await pool.BackUpAsync(new GuestWork.Backup("c1"));
+
+        await pool.WarningAsync("is not visible to this host");
+        await pool.Guest.WritesOnAsync();
+    }
+
     static async Task ReplaceAsync(Func<LivePool, string, Task> drain)
     {
         DemoTools.Need("qemu-system-x86_64");

@@ -72,6 +72,10 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
         return await new GuestOrders(session).RunAsync(command, arguments);
     }
 
+    /// <summary>Runs a qemu-io command on the first disk.</summary>
+    public Task IoAsync(string command) =>
+        AskAsync("human-monitor-command", new { CommandLine = $"qemu-io -d disk0/virtio-backend \"{command}\"" });
+
     public Task WritesOnAsync(int more = 10)
     {
         var wanted = Writes + more;

@@ -58,6 +58,19 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
 
     public async Task<T> SpmAsync<T>(string line) => JsonSerializer.Deserialize<T>(await SpmAsync(line + " --json"), WireJson.Options)!;
 
+    /// <summary>Waits for a warning of the guest's host, and returns it.</summary>
+    public async Task<string> WarningAsync(string words)
+    {
+        string? found = null;
+        await NodeCluster.WaitAsync($"the status warns: {words}", async () =>
+            (found = (await Host.Client.StatusAsync()).Warnings.FirstOrDefault(warning => warning.Contains(words))) is not null);
+        return found!;
+    }
+
+    public async Task<string> AdviceAsync(string warning) => LastCommandIn(await WarningAsync(warning));
+
+    public static string LastCommandIn(string message) => message.Split("'spm ")[^1].Split('\'')[0];
+
     public async Task RefusedAsync(string line, string words)
     {
         var ended = await cluster.SpmAsync([.. line.Split(' '), "--url", nodes[0].Url]);
@@ -66,6 +79,23 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
 
     /// <summary>On the guest's first disk, unless the work names something.</summary>
     public Task<TaskReply> BeginAsync(GuestWork work) => Host.Client.BeginAsync(work is { Disks: null, Guest: null } ? work with { Disks = [guest.Disks[0]] } : work);
+
+    /// <summary>Returns when QEMU runs the task's job, which must have a speed limit.</summary>
+    public async Task<TaskReply> BeginSlowlyAsync(GuestWork work)
+    {
+        var task = await BeginAsync(work);
+        await JobStartsAsync();
+        return task;
+    }
+
+    public Task JobStartsAsync() =>
+        NodeCluster.WaitAsync("the job runs", async () => (await guest.AskAsync("query-block-jobs")).GetArrayLength() > 0);
+
+    public async Task SetJobSpeedAsync(long bytesPerSecond)
+    {
+        var job = (await guest.AskAsync("query-block-jobs"))[0].GetProperty("device").GetString();
+        await guest.AskAsync("block-job-set-speed", new { Device = job, Speed = bytesPerSecond });
+    }
 
     public async Task<TaskReply> UntilAsync(TaskReply task, Func<TaskReply, bool>? holds = null)
     {

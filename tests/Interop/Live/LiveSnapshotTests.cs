@@ -106,11 +106,13 @@ public sealed class LiveSnapshotTests
         await node.AskAsync(new VolumeChange.Freeze("s1") { Volume = "db" });
         await node.AskAsync(new ExtendVolumeRequest(248 << 20, null, null, null) { Volume = "db" });
         await node.AskAsync(new SpaceRequest(ReservePercent: 0, ReserveMib: 0));
-        var filler = await NodeCluster.CreateVolumeAsync(pool.Host, (await node.StatusAsync()).FreeBytes!.Value, "raw", noZero: true);
         await pool.Guest.StartAsync(pool.Host);
         await pool.Guest.FillAsync();
 
-        var merge = await pool.UntilAsync(await pool.BeginAsync(new GuestWork.Merge("s1")), task => task.Guest!.Waits is not null);
+        var merge = await pool.BeginSlowlyAsync(new GuestWork.Merge("s1", BytesPerSecond: 1 << 20));
+        var filler = await NodeCluster.CreateVolumeAsync(pool.Host, (await node.StatusAsync()).FreeBytes!.Value, "raw", noZero: true);
+        await pool.SetJobSpeedAsync(0);
+        merge = await pool.UntilAsync(merge, task => task.Guest!.Waits is not null);
         Assert.Contains("out of space", merge.Guest!.Waits);
         await pool.Guest.WritesOnAsync();
         await node.AskAsync(new DeleteVolumeRequest($"{filler}"));

@@ -7,12 +7,15 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(3);
 
+    ReserveWatch Reserve => field ??= new(Host.Volumes.SpaceAsync, Host.Clock);
+
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
         var backup = (GuestWork.Backup)asked;
         var quiesce = Quiescence.Checked(backup.Quiesce);
         var checkpoint = new Checkpoint(SnapshotList.Checked(backup.Checkpoint, "checkpoint"), Work.Id, Host.Clock.GetUtcNow().ToUnixTimeMilliseconds());
         var bases = disks.Select(disk => BaseOf(disk, backup.Since?.Trim(), backup.Bases?.GetValueOrDefault(disk.Top.Name))).ToList();
+        await RequireRoomAsync("the backup was not started");
         var socket = backup.Socket ?? await StartServerAsync(guest);
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
@@ -127,6 +130,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 Work.Remember(Work.Note with { IsDone = true });
                 return;
             }
+            await RequireRoomAsync("backup aborted");
             ran = guest.Watch.State.RunStatus == "io-error" ? ran : Host.Clock.GetTimestamp();
             if (Host.Clock.GetElapsedTime(ran) > LongestPause)
             {
@@ -137,6 +141,15 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             {
                 throw Refusal.Unavailable($"backup aborted: no client has polled it for {idleSeconds:0} s.");
             }
+        }
+    }
+
+    /// <summary>R46: the job cannot pause, because the guest's writes depend on it.</summary>
+    async Task RequireRoomAsync(string what)
+    {
+        if (await Reserve.ShortageAsync() is { } shortage)
+        {
+            throw Refusal.NoSpace($"{what}: the pool has no room for its scratch volume. {shortage}");
         }
     }
 

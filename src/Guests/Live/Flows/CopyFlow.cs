@@ -11,6 +11,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     bool isCompleting;
     long? writesWaitSince;
+    ReserveWatch? reserve;
 
     protected abstract bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked);
 
@@ -20,10 +21,14 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <summary>For a target that no watch makes grow.</summary>
     protected virtual Task MakeRoomAsync() => Task.CompletedTask;
 
+    /// <summary>R46. Null if the SPM stops the job by refusing to extend its target.</summary>
+    protected abstract ReserveWatch? WatchReserve(VolumeInfo marked);
+
     /// <summary>Until the task's job is gone.</summary>
     protected async Task FollowAsync(LiveGuest guest, VolumeInfo marked)
     {
         var control = await guest.ControlAsync();
+        reserve ??= WatchReserve(marked);
         while ((await guest.Orders.JobsAsync()).FirstOrDefault(job => job.Id.StartsWith(Work.Note.Job ?? Work.Name, StringComparison.Ordinal)) is { } job)
         {
             Work.Progress = job.TotalBytes > 0 ? 0.99 * job.DoneBytes / job.TotalBytes : 0;
@@ -83,7 +88,16 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 return Fast;
             case var _ when Work.GivesUp:
                 await RetractAsync(guest);
+                // libvirt cannot cancel a paused job.
+                await (job.Status == "paused" && !control.WaitsForVerdict ? ResumeAsync(guest, job) : Task.CompletedTask);
                 await control.CancelAsync(job);
+                return Slow;
+            case "running" or "paused" when reserve is not null && await reserve.ShortageAsync() is { } shortage:
+                await (job.Status == "running" ? guest.Orders.TryAsync("block-job-pause", new { Device = job.Id }) : Task.CompletedTask);
+                Work.Waits($"the copy is out of space, and the guest keeps running: {shortage} You can also cancel the task.");
+                return job.Status == "running" ? Slow : ResumeAfter;
+            case "paused" or "standby" when reserve is not null && job.IoStatus == "ok":
+                await ResumeAsync(guest, job);
                 return Slow;
             case "paused" or "standby" when job.IoStatus != "ok":
                 Work.Waits(job.IoStatus == "nospace"
@@ -92,7 +106,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 await (job.IoStatus == "nospace" ? MakeRoomAsync() : Task.CompletedTask);
                 guest.Watch.LookNow();
                 await Host.PauseAsync(ResumeAfter);
-                await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
+                await ResumeAsync(guest, job);
                 return ResumeAfter;
             case "ready" when isCompleting:
                 writesWaitSince = Host.Clock.GetTimestamp();
@@ -105,6 +119,9 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 return Slow;
         }
     }
+
+    static async Task ResumeAsync(LiveGuest guest, BlockJob job) =>
+        await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
 
     async Task<TimeSpan> CompleteAsync(LiveGuest guest, IGuestControl control, BlockJob job, VolumeInfo marked)
     {

@@ -18,6 +18,13 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                     $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in "
                     + "it. Use --pull, or merge while no guest is running.");
         }
+        // An interrupted commit waits for space instead, and the SPM refuses one into a template.
+        if (disk.Volumes.ElementAtOrDefault(depth + 1) is { } parent
+            && (merge.Pull || parent is { Tags.PartOf: null, Slot.Role: not VolumeRole.Shared }))
+        {
+            var (from, into) = merge.Pull ? (parent, upper) : (upper, parent);
+            await new CopyEstimate(Host, guest, disk).RequireMergeAsync(from, into, merge.Pull);
+        }
         Work.Keep(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
         await Host.AskSpmAsync(Work, new LiveStep.Join(upper.Uuid, merge.Pull, DeletesSnapshot: merge.SnapshotName is not null));
 
@@ -99,6 +106,9 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         return Task.CompletedTask;
     }
+
+    protected override ReserveWatch? WatchReserve(VolumeInfo marked) => marked.Mark!.Kind == LiveKind.Pull || Host.Volumes.AreFiles
+        ? new(Host.Volumes.SpaceAsync, Host.Clock, mayNeedNothing: marked.Mark.Kind == LiveKind.Commit) : null;
 
     protected override bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked) => guest.VolumeOf(image) == (marked.Mark!.Kind == LiveKind.Pull ? marked.Uuid : marked.Parent);
 

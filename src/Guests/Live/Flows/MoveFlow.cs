@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live.Flows;
 
@@ -29,6 +30,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                 "volumes cannot be moved to local storage: use 'spm volume backup', then 'spm volume restore' there.")
                 : Refusal.Invalid($"{move.To} is a node of the pool that already has the volume.");
         }
+        await new CopyEstimate(Host, guest, disk).RequireMoveAsync(MaintenanceSpace.Of(await other.AskAsync(new GetDomainRequest())));
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
 
         var peer = new MovePeer(move.To, LiveMark.TaskOf(there.HostId, Work.Operation));
@@ -45,7 +47,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", disk.Top.ImpliedDescription ?? slot.Description,
             keepsChain ? disk.Top.Parent : null);
         var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, arrival, IsManaged: guest.LibvirtDomain is not null));
-        Work.Keep(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path } });
+        Work.Keep(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path, IsFile = target.IsFile } });
         if (keepsChain && target.Below?.Count != disk.Volumes.Count - 1)
         {
             throw Refusal.Conflict("the chain in the target domain differs from the guest's. Try again.");
@@ -112,6 +114,12 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         await other.AskPeerAsync(new PeerStep.Keep(Work.Note.Peer!.Task));
         await base.DecideAsync();
     }
+
+    protected override ReserveWatch? WatchReserve(VolumeInfo marked) => Work.Note.Peer is not { IsFile: true } ? null : new(async () =>
+    {
+        await using var other = Other();
+        return MaintenanceSpace.Of(await other.AskAsync(new GetDomainRequest()));
+    }, Host.Clock);
 
     protected override async Task MakeRoomAsync()
     {

@@ -8,6 +8,10 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var snapshot = (GuestWork.Snapshot)asked;
         var quiesce = Quiescence.Checked(snapshot.Quiesce);
         RefuseExclusive(disks);
+        foreach (var disk in snapshot.Name == SnapshotLabel.Compaction ? disks : [])
+        {
+            await new CopyEstimate(Host, guest, disk).RequireCompactionAsync();
+        }
         // QEMU takes a smaller overlay, and the guest's disk shrinks with it.
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), Math.Max(disk.Image.SizeBytes, disk.Top.Slot!.CapacityBytes))).ToList();
         Work.Keep(Work.Note with { Result = layers[0].Volume });

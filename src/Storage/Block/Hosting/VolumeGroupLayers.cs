@@ -16,6 +16,13 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await LunReader.ViewAsync(domain)).Volumes;
 
+    public IReadOnlyList<string>? Devices => activator.Devices;
+
+    public async Task<PoolSpace> SpaceAsync() => SpaceRules.Of((await domain.ReadMetadataAsync()).Group ?? domain.Latest, domain.Devices);
+
+    public IImageFile OpenImage(Guid volume) => new VolumeImage(
+        (activator.Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.")).Export.Table);
+
     public Guid? At(string path) => activator.FindBySocket(path)?.Volume;
 
     public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);

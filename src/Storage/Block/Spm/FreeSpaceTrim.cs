@@ -20,18 +20,20 @@ sealed class FreeSpaceTrim(SpmTerm term, ScratchExtents scratch, IVolumeImager i
             throw Refusal.Invalid("'device' and 'extent' must not be negative. Omit them to start at the beginning.");
         }
         const string What = "nothing was trimmed";
-        var (reply, runs, free) = (new TrimReply(0, null, []), new List<ExtentRun>(), 0L);
-        await scratch.UseAsync(What, draft => runs = (free = draft.FreeExtents) < Share ? [] : NextBatch(draft, request, within),
+        var (reply, runs, most) = (new TrimReply(0, null, []), new List<ExtentRun>(), 0L);
+        await scratch.UseAsync(What, draft => runs = NextBatch(draft, most = BatchExtents(draft), request, within),
             async segments => reply = new TrimReply(
                 segments.Sum(segment => segment.LengthBytes), new TrimRequest(runs[^1].PvIndex, runs[^1].End),
                 await imager.DiscardAsync(segments, term.Fence.MayWrite)));
-        return free >= Share ? reply
-            : throw PoolRefusals.Of(new PoolResult.Refused(new EditOutcome.NoSpace(Share, free)), What, term.Volumes.Group);
+        return most > 0 ? reply : throw Refusal.NoSpace(
+            $"{What}: the pool is too full. {MaintenanceSpace.Describe(SpaceRules.Of(term.Volumes.Group, term.Domain.Devices))}");
     }
 
-    static List<ExtentRun> NextBatch(VolumeGroupDraft draft, TrimRequest from, IReadOnlyList<ExtentRun>? within)
+    static long BatchExtents(VolumeGroupDraft draft) =>
+        Math.Min(SpaceRules.MaintenanceExtents(draft), Math.Min(draft.FreeExtents / Share, BatchBytes / draft.From.ExtentSizeBytes));
+
+    static List<ExtentRun> NextBatch(VolumeGroupDraft draft, long left, TrimRequest from, IReadOnlyList<ExtentRun>? within)
     {
-        var left = Math.Min(draft.FreeExtents / Share, BatchBytes / draft.From.ExtentSizeBytes);
         List<ExtentRun> runs = [];
         var free = draft.FreeRunsFrom(from.Device, from.Extent)
             .SelectMany(run => within?.Select(other => Common(run, other)).Where(common => common.Length > 0) ?? [run]);

@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps;
+
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>What did not happen in the pool, in words.</summary>
@@ -10,7 +12,7 @@ static class PoolRefusals
             $"{what}: {SizeText.Format(none.NeededExtents * group.ExtentSizeBytes)} are needed, and of the " +
             $"{SizeText.Format((none.FreeExtents + none.KeptExtents) * group.ExtentSizeBytes)} free, " +
             $"{SizeText.Format(none.KeptExtents * group.ExtentSizeBytes)} are reserved for running guests{Elsewhere(none, group)}. " +
-            "Delete volumes, add a device, or lower the reserve with 'spm domain set --reserve'."),
+            $"Delete volumes, add a device, or {MaintenanceSpace.LowerReserve(SpaceTags.Parse(group.Tags))}."),
         PoolResult.Refused { Edit: EditOutcome.NoSpace none } => Refusal.NoSpace(
             $"{what}: the pool is full. {SizeText.Format(none.NeededExtents * group.ExtentSizeBytes)} are needed, " +
             $"{SizeText.Format(none.FreeExtents * group.ExtentSizeBytes)} are free{Elsewhere(none, group)}. Delete volumes or add a device."),

@@ -16,14 +16,16 @@ sealed class SpaceRules(VolumeTable volumes)
         {
             return null;
         }
-        var (group, rules) = (draft.From, SpaceTags.Parse(draft.Tags));
-        if (rules is { ReservePercent: 0, ReserveMib: 0 })
-        {
-            return null;
-        }
-        var floor = PoolSpace.Floor(use, SizeBytes(group), rules, group.ExtentSizeBytes) / group.ExtentSizeBytes;
+        var floor = FloorExtents(draft, use);
         return floor > 0 && draft.FreeExtents - floor < more ? new EditOutcome.NoSpace(more, Math.Max(0, draft.FreeExtents - floor), Math.Min(floor, draft.FreeExtents)) : null;
     }
+
+    /// <summary>R46: how many extents maintenance may take in this commit.</summary>
+    public static long MaintenanceExtents(VolumeGroupDraft draft) =>
+        Math.Max(0, draft.FreeExtents - FloorExtents(draft, SpaceUse.Maintenance));
+
+    static long FloorExtents(VolumeGroupDraft draft, SpaceUse use) =>
+        PoolSpace.Floor(use, SizeBytes(draft.From), SpaceTags.Parse(draft.Tags), draft.From.ExtentSizeBytes) / draft.From.ExtentSizeBytes;
 
     /// <summary>All that volumes can have.</summary>
     public static long SizeBytes(VolumeGroup group) =>

@@ -30,7 +30,8 @@ sealed class VolumeCreation(
     {
         RefuseUnsupported(request);
         (var origin, request) = outside is null ? ImageOrigin.Of(request, work, isKept: amend is not null) : (outside, ImageOrigin.Filled(request, outside));
-        var wanted = VolumeSpec.From(request, term.Domain.Uuid, term.Volumes.Group.ExtentSizeBytes, choice) with { Amend = amend };
+        var wanted = VolumeSpec.From(request, term.Domain.Uuid, term.Volumes.Group.ExtentSizeBytes, choice)
+            with { Amend = amend, Devices = request.Devices };
         if (origin is ImageOrigin.On { Parent: var below })
         {
             wanted = wanted with { Parent = below.Uuid, Sequence = below.Slot!.Sequence + 1 };
@@ -117,7 +118,7 @@ sealed class VolumeCreation(
         {
             ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
-        using var promised = term.Space.Promise(
+        using var promised = wanted.IsCompaction ? null : term.Space.Promise(
             wanted.Uuid, wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes), wanted.Parent, $"volume {wanted.Name} was not created");
         var slot = await term.Volumes.ReserveSlotAsync(maps);
         var operation = term.Journal.Begin(OperationKind.Create, id, wanted.Uuid, 0, wanted.CapacityBytes);
@@ -141,7 +142,7 @@ sealed class VolumeCreation(
         {
             await using var hold = await SlotHold.TryTakeAsync(maps, slot, generation)
                 ?? throw Refusal.Conflict($"slot {slot} is still in use on this node by a deleted volume; try again in a moment.");
-            var group = await CommitLvAsync(wanted, slot, await BytesAsync(wanted, origin, filling.Stop), operation);
+            var group = await CommitLvAsync(wanted, wanted.UseFor(origin), slot, await BytesAsync(wanted, origin, filling.Stop), operation);
             var segments = VolumeExtension.Segments(group, group.Find(wanted.Name)!);
             await FillAsync(wanted, origin, segments, filling);
             filling.Stop.ThrowIfCancellationRequested();
@@ -216,14 +217,15 @@ sealed class VolumeCreation(
         }
     }
 
-    async Task<VolumeGroup> CommitLvAsync(VolumeSpec wanted, int slot, long bytes, JournalRecord.Begun operation)
+    async Task<VolumeGroup> CommitLvAsync(VolumeSpec wanted, SpaceUse use, int slot, long bytes, JournalRecord.Begun operation)
     {
         var extent = term.Volumes.Group.ExtentSizeBytes;
         var tags = (VolumeTags.Created with { Slot = slot }).ToTags();
+        Func<PhysicalVolume, bool>? reached = wanted.Devices is { } seen ? pv => seen.Contains($"{pv.Uuid}") : null;
         var id = LvmUuid.FromRandomBytes(RandomIdentity.Bytes(choice, LvmUuid.Length));
         var result = await term.Worker.SubmitAsync(
-            $"create {wanted.Name}", draft => SpaceRules.Refuse(draft, wanted.Name, bytes / extent, SpaceUse.Creation)
-                ?? draft.CreateLinear(wanted.Name, id, bytes / extent, tags, clock.GetUtcNow(), host), operation);
+            $"create {wanted.Name}", draft => SpaceRules.Refuse(draft, wanted.Name, bytes / extent, use)
+                ?? draft.CreateLinear(wanted.Name, id, bytes / extent, tags, clock.GetUtcNow(), host, alsoSeen: reached), operation);
         return result is PoolResult.Done done ? done.Group : throw PoolRefusals.Of(result, $"volume {wanted.Name} was not created", term.Volumes.Group);
     }
 

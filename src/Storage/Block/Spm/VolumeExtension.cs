@@ -1,5 +1,6 @@
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
@@ -48,9 +49,10 @@ sealed class VolumeExtension(
         }
         // Extents that its host cannot reach would hold up its guest. A new device is the emptiest, so they would be given first.
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
+        var use = await IsCopiedToAsync(volume) ? SpaceUse.Maintenance : isOnDemand ? SpaceUse.Guest : SpaceUse.Person;
         var reply = await CommitAsync(
             volume, CowSizes.RoundUp(request.SizeBytes, extent) / extent, DomainView.MaximumBytes(volume, extent),
-            request.HostId is null || request.ByPerson || IsCopiedTo(volume) ? SpaceUse.Person : SpaceUse.Guest, Answer(volume, id), reached);
+            use, Answer(volume, id), reached);
         if (reply.AllocatedBytes > DomainView.NominalBytes(volume, extent) && !slot.IsFlat())
         {
             await RefuseEarlierReadersAsync(volume, request.HostId);
@@ -231,8 +233,17 @@ sealed class VolumeExtension(
                 "It is safe to retry.");
     }
 
-    /// <summary>A merge or a move can wait, so it leaves the reserve to guests.</summary>
-    static bool IsCopiedTo(VolumeInfo volume) => volume.Tags.PartOf is not null || volume.Mark?.Kind == LiveKind.Arrival;
+    /// <summary>R46: a merge or a move can wait. From its commit decision on, its target is the guest's disk.</summary>
+    async ValueTask<bool> IsCopiedToAsync(VolumeInfo volume) =>
+        (volume.Tags.PartOf is { } upper ? term.Volumes.Find(upper) : volume)?.Mark is { } mark
+        && mark.Kind == (volume.Tags.PartOf is null ? LiveKind.Arrival : LiveKind.Commit)
+        && !await new DecisionStore(term.Domain).HasAsync(mark.Host, mark.Operation);
+
+    /// <summary>R46: near the reserve, the target of a pull or a backup grows in small steps, so that its host can stop in time.</summary>
+    /// <remarks>It cannot be refused, because the guest's own writes depend on it.</remarks>
+    static long Ration(VolumeGroupDraft draft, VolumeInfo volume, long extents) =>
+        volume.Mark?.Kind is LiveKind.Pull or LiveKind.Spare && draft.Find(volume.Name) is { } lv
+            ? Math.Min(extents, lv.ExtentCount + Math.Max(1, SpaceRules.MaintenanceExtents(draft) / 4)) : extents;
 
     void EndLater(JournalRecord.Begun? operation, OperationOutcome outcome)
     {
@@ -264,8 +275,11 @@ sealed class VolumeExtension(
     async Task<ExtendVolumeReply> CommitAsync(
         VolumeInfo volume, long extents, long maximum, SpaceUse use, IEnumerable<JournalRecord> records, Func<PhysicalVolume, bool>? reached = null)
     {
-        var result = await term.Worker.SubmitAsync(
-            $"extend {volume.Name}", draft => SpaceRules.Refuse(draft, volume.Name, extents, use) ?? draft.Extend(volume.Name, extents, reached), records);
+        var result = await term.Worker.SubmitAsync($"extend {volume.Name}", draft =>
+        {
+            extents = use == SpaceUse.Guest ? Ration(draft, volume, extents) : extents;
+            return SpaceRules.Refuse(draft, volume.Name, extents, use) ?? draft.Extend(volume.Name, extents, reached);
+        }, records);
         if (use == SpaceUse.Guest && result is PoolResult.Done given)
         {
             GaveToGuest(Math.Max(0, extents * given.Group.ExtentSizeBytes - volume.AllocatedBytes));

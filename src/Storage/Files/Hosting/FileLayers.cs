@@ -14,6 +14,16 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
 
     public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await domain.Storage.VolumesAsync()).All;
 
+    public async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(
+        await domain.Share.SpaceAsync(), (await FileStorage.SettingsAsync(domain.Share))?.Space ?? SpaceTags.Parse([]), promisedBytes: 0);
+
+    public IImageFile OpenImage(Guid volume)
+    {
+        var active = activator.Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
+        var file = domain.Share.OpenFile(active.File.Path, readOnly: true, domain.SectorSize, 0);
+        return new VolumeImage(new SegmentTable([new VolumeSegment(file.Data, 0, file.Data.SizeBytes)], 0, 0), file);
+    }
+
     public Guid? At(string path) => activator.FindByPath(path)?.Volume;
 
     public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);

@@ -40,8 +40,12 @@ public sealed class DeviceRetirementTests
         var pool = await LeadAsync();
         await pool.Term.Term.CommitAsync("fill", "", draft => draft.Give(
             "filler", LvmUuid.FromRandomBytes(new byte[LvmUuid.Length]),
-            [.. draft.FreeRunsFrom(0, 0).Select(run => run with { Length = run.Length - 1 }).Where(run => run.PvIndex != 1)],
+            // Leaves the first and the last extent of each run.
+            [.. draft.FreeRunsFrom(0, 0).Where(run => run.PvIndex != 1)
+                .Select(run => run with { Start = run.Start + 1, Length = run.Length - 2 })],
             [], DateTimeOffset.UnixEpoch, "h"));
+        Assert.Contains("above the reserve", (await Assert.ThrowsAsync<Refusal>(() => RetireAsync(pool))).Message);
+        await pool.Pool.AskAsync(new SpaceRequest(ReserveMib: 1));
 
         Assert.Equal(Extent, (await pool.Pool.AskAsync(new DrainDeviceRequest("b"))).MovedBytes);
         await RetireAsync(pool);

@@ -69,7 +69,7 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
             }
         }
         var free = new VolumeGroupDraft(Group, other => other.Uuid != pv.Uuid && Devices.Sees(other)).FreeExtents * Group.ExtentSizeBytes;
-        var room = Math.Max(0, free - SpaceRules.Of(Group, Devices).ReserveBytes);
+        var room = Math.Max(0, (SpaceRules.Of(Group, Devices) with { FreeBytes = free }).MaintenanceBytes);
         if (UsedBytes(pv) > room)
         {
             throw Refusal.NoSpace($"{what}: volumes use {SizeText.Format(UsedBytes(pv))} of it, and the other LUNs have room for "

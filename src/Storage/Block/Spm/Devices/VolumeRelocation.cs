@@ -43,8 +43,10 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
             throw Refusal.Conflict($"{what}: it has changed in the meantime; try again.");
         }
         var (table, extent, count) = (devices.Table(group, lv), group.ExtentSizeBytes, 0L);
+        var wanted = Math.Min(runs[at].Length, Math.Max(1, BatchBytes / extent));
         await scratch.UseAsync(
-            what, draft => Place(draft, Math.Min(runs[at].Length, Math.Max(1, BatchBytes / extent)), [.. runs.Skip(at + 1).Take(1)]),
+            what, draft => Math.Min(wanted, SpaceRules.MaintenanceExtents(draft)) is > 0 and var extents
+                ? Place(draft, extents, [.. runs.Skip(at + 1).Take(1)]) : [],
             async target =>
             {
                 count = target[0].LengthBytes / extent;
@@ -63,7 +65,8 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
                 ? new EditOutcome.Refused("it has changed in the meantime; try again.")
                 : draft.Relocate(volume.Name, new ExtentRun(from.Index, runs[at].End - count, count), copy),
             VolumeTags.CopyOf(volume.Uuid, term.Fence.Epoch));
-        return count > 0 ? count * extent : throw Refusal.NoSpace($"{what}: the other LUNs are full. Delete volumes or add a device.");
+        return count > 0 ? count * extent
+            : throw Refusal.NoSpace($"{what}: the other LUNs have no room above the reserve. Delete volumes or add a device.");
     }
 
     /// <summary>Directly before the extents that follow in the volume if possible, so that the batches join into one segment.</summary>

@@ -7,6 +7,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
 
     public override SpaceTags Rules => SpaceTags.Parse(term.Volumes.Group.Tags);
 
+    public override Task<PoolSpace> SpaceAsync() => Task.FromResult(SpaceRules.Of(term.Volumes.Group, term.Domain.Devices));
+
     public override IReadOnlyList<VolumeInfo> Volumes => term.Volumes.View().Volumes;
 
     public override VolumeInfo Find(string reference) => term.Volumes.Find(reference);
@@ -75,7 +77,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     }
 
     public override Task ExtendAsync(VolumeInfo volume, long bytes) => CommitAsync("extend", volume.Name, draft =>
-        SpaceRules.Refuse(draft, volume.Name, bytes / ExtentBytes, SpaceUse.Person) ?? draft.Extend(volume.Name, bytes / ExtentBytes));
+        SpaceRules.Refuse(draft, volume.Name, bytes / ExtentBytes, SpaceUse.Maintenance)
+            ?? draft.Extend(volume.Name, bytes / ExtentBytes));
 
     public override async Task ReduceAsync(VolumeInfo volume, long bytes)
     {

@@ -1,0 +1,71 @@
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Guests.Live;
+
+/// <summary>R46: measures a copy of a running guest's data before anything is changed, and refuses one that does not fit.</summary>
+sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
+{
+    /// <summary>A volume is extended ahead of its writes, and a pull pauses ahead of the reserve.</summary>
+    static long SlackBytes(PoolSpace space) =>
+        GrowthPolicy.Default.MinimumWatermarkBytes + CowSizes.RoundUp(ReserveWatch.LeadBytes, space.ExtentBytes);
+
+    public async Task RequireCompactionAsync()
+    {
+        var space = await host.Volumes.SpaceAsync();
+        // Stricter than the pull that follows, whose estimate includes tables.
+        var extra = SlackBytes(space) + disk.Image.SizeBytes / 4096 + (1 << 20);
+        await RequireAsync(space, disk.Top, extra, () => DataBytesAsync(disk.Top), "compacted");
+    }
+
+    public Task RequireMoveAsync(PoolSpace target) => RequireAsync(
+        target, disk.Top, SnapshotList.WithoutTemplate(disk.Volumes).Skip(1).Sum(snapshot => snapshot.AllocatedBytes),
+        () => DataBytesAsync(disk.Top), "moved");
+
+    public async Task RequireMergeAsync(VolumeInfo source, VolumeInfo target, bool pulls)
+    {
+        var space = await host.Volumes.SpaceAsync();
+        await RequireAsync(space, source, pulls ? SlackBytes(space) : 0, () => GrowthAsync(source, target), "merged");
+    }
+
+    Task RequireAsync(PoolSpace space, VolumeInfo source, long extraBytes, Func<Task<long>> measure, string verb) =>
+        MaintenanceSpace.RequireAsync(space, source.AllocatedBytes + extraBytes, async () =>
+        {
+            try
+            {
+                // G3: a flush would wait for held writes.
+                await (host.WhyNoSwitch([disk.Top.Uuid]) is null ? guest.Orders.FlushAsync(disk.Image.Node) : Task.CompletedTask);
+            }
+            catch (QmpCommandException)
+            {
+                // The guest is out of space. Its older tables give an estimate, too.
+            }
+            try
+            {
+                return await measure() + extraBytes;
+            }
+            catch (Qcow2Refused)
+            {
+                // The image has grown while it was read. The job still stops at the reserve.
+                return extraBytes;
+            }
+        }, $"disk '{disk.Top.Alias ?? disk.Top.Name}' was not {verb}");
+
+    async Task<long> DataBytesAsync(VolumeInfo volume)
+    {
+        using var image = host.Volumes.OpenImage(volume.Uuid);
+        return volume.Slot!.Format == VolumeFormat.Raw ? volume.AllocatedBytes : await Qcow2Union.DataBytesAsync(image);
+    }
+
+    async Task<long> GrowthAsync(VolumeInfo source, VolumeInfo target)
+    {
+        // With a raw volume, the overlap is unknown: this is the least that is needed.
+        if (source.Slot!.Format == VolumeFormat.Raw || target.Slot!.Format == VolumeFormat.Raw)
+        {
+            return await DataBytesAsync(source) - target.AllocatedBytes;
+        }
+        using var from = host.Volumes.OpenImage(source.Uuid);
+        using var into = host.Volumes.OpenImage(target.Uuid);
+        return await Qcow2Union.EndAsync(from, into, disk.Image.SizeBytes) - into.SizeBytes;
+    }
+}
