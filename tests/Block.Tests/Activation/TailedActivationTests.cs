@@ -246,11 +246,43 @@ public class TailedActivationTests
     public async Task A_volume_that_has_grown_to_its_full_size_keeps_its_path()
     {
         var (host, active) = await ActiveAsync(imageEndBytes: 1 << 20);
-        await GrowAsync(host, active, active.Export.SizeBytes);
+        await GrowAsync(host, active, active.NominalBytes);
         kernel.Set(kernel.Find(Guest)! with { OpenCount = 0 });
         await host.PassUntilDoneAsync(host.Activator.DeactivateAsync(active.Volume));
         Assert.Equal(active.Served.SocketPath, (await host.Activator.ActivateAsync($"{active.Volume}", readOnly: false)).Served.SocketPath);
-        Assert.Equal(active.Export.SizeBytes / 512, Assert.Single(kernel.Find(Guest)!.Live).LengthSectors);
+        Assert.Equal(active.Export.SizeBytes / 512, kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors));
+    }
+
+    [Fact]
+    public async Task R45_a_full_image_fits_into_the_nominal_size_and_a_fragmented_one_grows_beyond_it()
+    {
+        var (host, active) = await ActiveAsync();
+        var full = Write(active.NominalBytes * 10 / 11 / 512);
+        await PassUntilAsync(host, () => full.Result is not null);
+        Assert.Equal(active.NominalBytes, active.Export.Table.AllocatedBytes);
+        Assert.True(active.Export.AllocatedBytes < active.NominalBytes, "R15: a reserve is left");
+
+        var beyond = Write(active.NominalBytes / 512);
+        await PassUntilAsync(host, () => beyond.Result is not null);
+        Assert.All([full, beyond], write => Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task R45_an_open_map_of_an_earlier_release_is_enlarged(bool hasStoppedCleanly)
+    {
+        var (host, active) = await ActiveAsync();
+        await active.Export.TurnAsync(readOnly: false, active.NominalBytes);
+        await (hasStoppedCleanly ? host.Activator.CloseAsync() : Task.CompletedTask);
+
+        var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);
+        Answer(next, host.Spm);
+        await next.Activator.RestoreAsync();
+        await PassUntilAsync(next, () => kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors) > active.NominalBytes / 512);
+        var write = Write(active.NominalBytes / 512);
+        await PassUntilAsync(next, () => write.Result is not null);
+        Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal);
     }
 
     string Guest => TailLayers.GuestOf(volume!).Uuid;

@@ -29,6 +29,31 @@ public sealed class LibvirtDiskTests
         await a.DoAsync("virsh destroy vm; virsh detach-disk vm vdc --config; spm volume delete data");
     }
 
+    [Fact(Explicit = true)]
+    public async Task R46_a_pull_through_libvirt_pauses_at_the_reserve_and_is_cancelled_or_resumed()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        await pool.InstallAsync();
+        var a = pool.A;
+        await a.DoAsync("""
+            spm volume create --size 64M --alias data
+            qemu-io -f qcow2 -c 'write -P 1 0 24M' $(spm volume attach data); spm volume detach data; spm guest attach vm data
+            """);
+        await a.WatchesAsync(disks: 2);
+        foreach (var cancels in (bool[])[true, false])
+        {
+            var compacting = a.TypeAsync("spm volume compact data --speed 1M");
+            await a.UntilAsync("the job runs", "virsh blockjob vm vdc 2>&1 | grep -q Pull");
+            await a.DoAsync("spm domain set --reserve 1T");
+            await a.UntilAsync("the job is paused", "virsh qemu-monitor-command vm query-jobs | grep -q paused");
+            await pool.WritesOnAsync(a);
+            var task = (await a.GetAsync<TaskReply[]>("guest-tasks")).Single(one => !one.HasEnded);
+            await a.DoAsync(cancels ? $"spm task cancel {task.Task}" : "spm domain set --reserve 0");
+            Assert.Equal(cancels, (await compacting).ExitCode != 0);
+            await a.DoAsync("spm domain set --reserve 0");
+        }
+    }
+
     [Fact]
     public async Task In_a_directory_wrong_domains_are_refused_with_the_fix_and_other_guests_are_left_alone()
     {

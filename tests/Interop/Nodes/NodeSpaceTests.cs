@@ -71,9 +71,11 @@ public sealed class NodeSpaceTests
         Assert.Equal(0, (await node.Client.StatusAsync()).FreeBytes);
         var refusal = await Assert.ThrowsAsync<Refusal>(() => NodeCluster.CreateVolumeAsync(node));
         Assert.Equal(RefusalCode.NoSpace, refusal.Code);
+        Assert.Contains((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("may be paused"));
 
         await node.Client.AskAsync(new DeleteVolumeRequest($"{filler}"));
         await NodeCluster.WaitAsync("the write goes through", async () => await guest.WriteAsync(block) == 0);
+        Assert.DoesNotContain((await node.Client.StatusAsync()).Warnings, warning => warning.Contains("may be paused"));
         await guest.FlushAsync();
         await guest.ReadBackAsync(0, block + 1);
         await disk.DisposeAsync();

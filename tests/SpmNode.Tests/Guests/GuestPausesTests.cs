@@ -34,6 +34,13 @@ public sealed class GuestPausesTests
         Assert.Empty(noted.Events);
     }
 
+    [Fact]
+    public void A_guest_that_other_storage_has_paused_has_a_warning_unlike_one_that_an_operator_has_paused()
+    {
+        Assert.Contains("outside this domain", GuestPauses.Warning("g", State("io-error")));
+        Assert.Null(GuestPauses.Warning("g", State("paused")));
+    }
+
     static GuestState State(string status, bool paused = false, bool connected = true) => new(
         "g", connected, status, "", 1,
         [new DiskState(new VolumeKey(Guid.Empty, Guid.Empty), "n", DiskPhase.Lost, paused, false, 1, 2, 1, null, 0, null, 0, default, "")], PausePolicy.Default, false);
