@@ -24,6 +24,9 @@ internal sealed class SimImageTool(PoolWorld world) : IImageTool
     public Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop) =>
         throw new NotSupportedException();
 
+    public Task<long> DataBytesAsync(ImageLayer image) =>
+        throw new NotSupportedException();
+
     public Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop) =>
         throw new NotSupportedException();
 
