@@ -22,15 +22,17 @@ public sealed class ReleasedApiTests
             && !(now.TryGetValue(words[0], out var same) && same[1] == words[1] && !words.Skip(2).Except(same.Skip(2)).Any())));
     }
 
-    [Fact]
-    public void Every_JSON_field_of_a_release_is_there_with_its_type()
+    [Theory]
+    [InlineData("099f00d")]
+    [InlineData("76d3736")]
+    public void Every_JSON_field_of_a_release_is_there_with_its_type(string release)
     {
         var document = JsonNode.Parse(File.ReadAllText(Path.Combine(Clone.Root, "src", "Api", "openapi.json")))!;
         bool IsKept(string schema, string name, string type) =>
             document["components"]!["schemas"]![schema]?["properties"]?[name] is { } field
             && (type == "-" || $"{field["$ref"]}".EndsWith($"/{type}", StringComparison.Ordinal)
                 || field["type"]?.ToJsonString().Contains($"\"{type}\"", StringComparison.Ordinal) == true);
-        ReleasedLines.AssertKept("The JSON fields", ReleasedLines.Of("099f00d/fields.txt")
+        ReleasedLines.AssertKept("The JSON fields", ReleasedLines.Of($"{release}/fields.txt")
             .Where(line => line.Split(' ') is not [var schema, var name, var type] || !IsKept(schema, name, type)));
     }
 

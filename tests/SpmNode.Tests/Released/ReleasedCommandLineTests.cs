@@ -28,9 +28,12 @@ public sealed class ReleasedCommandLineTests
         ReleasedLines.AssertKept("The command line", ReleasedLines.Of("cli.txt").Select(Line.Parse).Select(line => Broken(line) is { } why ? $"{line}: {why}" : null).OfType<string>());
 
     /// <remarks>That list has <c>volume create | --format</c> and <c>host prefer | arg 1</c>.</remarks>
-    [Fact]
-    public void Every_command_option_and_argument_of_099f00d_is_there() => ReleasedLines.AssertKept(
-        "The command line", ReleasedLines.Of("099f00d/cli.txt").Where(text => Line.Parse(text) is var line && !(Find(line.Verb) is { } verb
+    [Theory]
+    [InlineData("099f00d")]
+    [InlineData("76d3736")]
+    public void Every_command_option_and_argument_of_a_later_release_is_there(string release) => ReleasedLines.AssertKept(
+        "The command line",
+        ReleasedLines.Of($"{release}/cli.txt").Where(text => Line.Parse(text) is var line && !(Find(line.Verb) is { } verb
             && (line.IsArgument ? int.TryParse(line.Value, out var number) && number <= verb.Command.Arguments.Count
                 : line.What == "" || verb.Command.Options.Any(option => Names(option).Contains(line.What))))));
 
