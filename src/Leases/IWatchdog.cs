@@ -15,6 +15,9 @@ public interface IWatchdog
 
     bool IsArmed { get; }
 
+    /// <summary>A warning if a reset can no longer be prevented.</summary>
+    string? PendingReset => null;
+
     /// <summary>Once, when every write of this node's former life is known to have returned: what that life left armed is disarmed.</summary>
     /// <returns>Why it cannot do what is asked of it, with the arithmetic; null when it can.</returns>
     string? Prepare(LeaseTiming timing);

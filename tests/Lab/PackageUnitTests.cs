@@ -27,6 +27,34 @@ public class PackageUnitTests
             """);
     }
 
+    [Fact(Explicit = true)]
+    public async Task R47_a_late_LUN_does_not_block_the_boot_and_a_shutdown_detaches_idle_disks()
+    {
+        await using var run = LabRun.Create();
+        var (machine, host) = await InstallAsync(run, [run.CreateLun("lun", 12L << 30)]);
+        await host.DoAsync("""
+            spm domain create --domain /dev/sda --io-timeout 5
+            mkdir -p /etc/spm
+            echo '{ "domain": "/dev/late", "activation": "auto", "warmUp": false }' >/etc/spm/node.json
+            printf '%s\n' '[Service]' Type=oneshot RemainAfterExit=yes ExecStart=/bin/true >/etc/systemd/system/libvirtd.service
+            systemctl start spm-node libvirtd
+            systemctl show -p StatusText spm-node | grep 'waiting for its LUN'
+            ln -s sda /dev/late
+            until systemctl show -p StatusText spm-node | grep leading; do sleep 3; done
+            spm volume create db --size 1G --url 127.0.0.1
+            spm volume attach db --url 127.0.0.1
+            systemctl restart spm-node
+            until systemctl show -p StatusText spm-node | grep leading; do sleep 3; done
+            dmsetup ls | grep spmhold
+            # Every service conflicts with this target. The real one cannot be started by hand.
+            printf '%s\n' '[Unit]' DefaultDependencies=no >/etc/systemd/system/shutdown.target
+            systemctl daemon-reload
+            systemctl start shutdown.target
+            """, Patience);
+        Assert.Contains("\"activeOn\":[]", await host.DoAsync("spm volume list --domain /dev/sda --json"));
+        Assert.Contains("No devices", await machine.DoAsync("dmsetup ls"));
+    }
+
     internal static async Task<(LabHost Machine, LabSystemd Host)> InstallAsync(LabRun run, LabLun[] luns)
     {
         Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");

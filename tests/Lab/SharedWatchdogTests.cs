@@ -14,7 +14,7 @@ public class SharedWatchdogTests(ITestOutputHelper output)
     [Theory(Explicit = true)]
     [InlineData("main")]
     [InlineData("second")]
-    public async Task A_hanging_write_in_either_domain_resets_the_host_and_lost_storage_does_not(string hanging)
+    public async Task A_hanging_write_in_either_domain_resets_the_host_and_lost_storage_or_a_crash_does_not(string hanging)
     {
         var sanlock = Environment.GetEnvironmentVariable("SPM_SANLOCK");
         Assert.SkipWhen(sanlock is null, "sanlock: its package has wdmd; ./spm test unpacks it");
@@ -31,10 +31,12 @@ public class SharedWatchdogTests(ITestOutputHelper output)
             mkdir -p /dev/disk/by-id
             ln -s ../../sda /dev/disk/by-id/wwn-0x5000000000000001
             ln -s ../../sdb /dev/disk/by-id/wwn-0x5000000000000002
-            spm init --domain /dev/disk/by-id/wwn-0x5000000000000001 --address 127.0.0.1 --io-timeout {IoSeconds} --yes
-            grep /dev/watchdog /etc/spm/node.json
+            ln -s watchdog /dev/chosen
+            spm init --domain /dev/disk/by-id/wwn-0x5000000000000001 --address 127.0.0.1 --io-timeout {IoSeconds} --yes \
+                --watchdog /dev/chosen
             spm domain attach second --domain /dev/disk/by-id/wwn-0x5000000000000002 --create --yes
             [ $(grep -l '"wdmd"' /etc/spm/node.json /etc/spm/domains/second.json | wc -l) = 2 ]
+            grep /dev/chosen /proc/$(systemctl show --value -p MainPID wdmd)/cmdline
             grep 0x5000000000000002 /etc/lvm/lvmlocal.conf
             until [ $(wdmd --dump | grep -c 'name spm') = 2 ]; do sleep 3; done
             """, Patience);
@@ -48,6 +50,12 @@ public class SharedWatchdogTests(ITestOutputHelper output)
             spm domain detach fast
             [ "$(systemctl is-active spm-local@fast)" = inactive ]
             """, Patience);
+
+        // The whole control group, twice, which leaves only systemd's store; then a stop of the unit, which leaves only the keeper.
+        await CrashAsync(host, "spm-node", "systemctl kill -s KILL $unit");
+        await CrashAsync(host, "spm-node", "systemctl kill -s KILL $unit");
+        await CrashAsync(host, "spm-node@second",
+            "kill -STOP $old; systemctl stop --no-block $unit; kill -KILL $old; systemctl stop $unit; systemctl start $unit");
 
         await machine.SetPathAsync(luns.First(lun => lun.Name != hanging), LabPathState.Failing);
         await host.DoAsync("systemctl restart spm-gateway");
@@ -63,4 +71,15 @@ public class SharedWatchdogTests(ITestOutputHelper output)
         output.WriteLine($"figure: reset {held.Elapsed.TotalSeconds:0} s after the writes of '{hanging}' began to hang; "
             + $"other hosts wait {TakeoverSeconds} s after the last renewal");
     }
+
+    /// <summary>Returns when the node is SPM again, and wdmd has no client of the killed process.</summary>
+    static Task<string> CrashAsync(LabSystemd host, string unit, string kill) => host.DoAsync($"""
+        unit={unit}
+        old=$(systemctl show --value -p MainPID $unit)
+        wdmd --dump | grep "^client .* pid $old "
+        {kill}
+        while wdmd --dump | grep "^client .* pid $old "; do sleep 3; done
+        until [ $(wdmd --dump | grep -c 'name spm') = 2 ]; do sleep 3; done
+        until [ $(systemctl show --value -p NFileDescriptorStore $unit) = 1 ]; do sleep 3; done
+        """, Patience);
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -24,6 +25,9 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
     readonly ConcurrentDictionary<Guid, long> migrating = [];
     readonly SemaphoreSlim plugging = new(1);
 
+    /// <summary>Guests between their hook call and the first connection to their QEMU.</summary>
+    readonly ConcurrentDictionary<string, bool> starting = [];
+
     public async Task<LibvirtReply> HookAsync(LibvirtHookRequest request)
     {
         var domain = DomainXml.Parse(request.Xml ?? "");
@@ -34,10 +38,12 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
                 migrating[domain.Uuid] = host.Clock.GetTimestamp();
                 break;
             case "prepare" when found.Count > 0:
+                starting[LibvirtAddress.Of(domain.Uuid)] = true;
                 await PrepareAsync(domain, found);
                 break;
             case "release":
                 migrating.TryRemove(domain.Uuid, out _);
+                starting.TryRemove(LibvirtAddress.Of(domain.Uuid), out _);
                 await ReleaseAsync(domain, found);
                 break;
         }
@@ -130,8 +136,17 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
         }
     }
 
+    /// <summary>Decided without libvirt, which stops before the node does.</summary>
+    public bool HasExited(Attachment attachment)
+    {
+        var pidFile = $"/run/libvirt/qemu/{attachment.GuestName}.pid";
+        return attachment.GuestName is not null && !starting.ContainsKey(attachment.Guest)
+            && (!File.Exists(pidFile) || int.TryParse(File.ReadAllText(pidFile), out var pid) && ProcessIdentity.Of(pid) is null);
+    }
+
     public async Task RunAsync(CancellationToken stop)
     {
+        _ = new DeferredStarts(disks, poolDisks).RunAsync(stop);
         Dictionary<string, (Task Check, object? Seen)> checks = [];
         var publishing = Task.CompletedTask;
         for (; !stop.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, stop))
@@ -277,6 +292,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
     /// <summary>After each look at a guest: notes external snapshots, and detaches the disks that were unplugged.</summary>
     async Task FollowDisksAsync(string guest, GuestState state)
     {
+        starting.TryRemove(guest, out _);
         var files = state.Files;
         disks.List.Update(
             disks.List.All.FindAll(one => one.Guest == guest),

@@ -8,8 +8,10 @@ namespace OvirtSpm.Guests.Libvirt;
 /// </summary>
 static class Virsh
 {
+    const string Connect = "--connect=qemu:///system";
+
     public static Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
-        HostTool.RunAsync("libvirt-clients", "virsh", [verb, "--domain", domain, .. arguments]);
+        HostTool.RunAsync("libvirt-clients", "virsh", [Connect, verb, "--domain", domain, .. arguments]);
 
     /// <param name="arguments">The last one takes the file.</param>
     public static async Task<string> RunAsync(string verb, string domain, XElement document, params string[] arguments)
@@ -27,5 +29,5 @@ static class Virsh
     }
 
     public static Task<string> ListPersistentAsync() =>
-        HostTool.RunAsync("libvirt-clients", "virsh", "list", "--all", "--persistent", "--uuid");
+        HostTool.RunAsync("libvirt-clients", "virsh", Connect, "list", "--all", "--persistent", "--uuid");
 }

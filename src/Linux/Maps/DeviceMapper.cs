@@ -22,6 +22,7 @@ sealed class DeviceMapper : IDeviceMapper
     const uint NoScan = (0x04 | 0x08) << 16;
 
     readonly DeviceHandle control;
+    readonly MapRemovals removals = new(TimeSpan.FromSeconds(5));
     FileStream? alone;
 
     DeviceMapper(DeviceHandle control) => this.control = control;
@@ -118,9 +119,15 @@ sealed class DeviceMapper : IDeviceMapper
             ? new InFlight(long.Parse(reads, CultureInfo.InvariantCulture), long.Parse(writes, CultureInfo.InvariantCulture))
             : throw new IOException($"the in-flight I/O count of device {number} cannot be read.");
 
-    public bool Remove(string uuid)
+    public IReadOnlyList<string> StuckRemovals => removals.Stuck;
+
+    public bool Remove(string uuid) => Remove(uuid, 0);
+
+    public void RemoveWhenClosed(string uuid) => Remove(uuid, DeviceMapperMessage.DeferredRemove);
+
+    bool Remove(string uuid, uint flags)
     {
-        var errno = Call(DevRemove, DeviceMapperMessage.Build("", uuid, 0, Cookie(uuid), [], 0)).Errno;
+        var errno = removals.Run(uuid, () => Call(DevRemove, DeviceMapperMessage.Build("", uuid, flags, Cookie(uuid), [], 0)).Errno);
         if (errno is Errno.EBUSY)
         {
             return false;
@@ -131,9 +138,6 @@ sealed class DeviceMapper : IDeviceMapper
         }
         return true;
     }
-
-    public void RemoveWhenClosed(string uuid) =>
-        Require(Call(DevRemove, DeviceMapperMessage.Build("", uuid, DeviceMapperMessage.DeferredRemove, Cookie(uuid), [], 0)).Errno, $"map {uuid} cannot be removed");
 
     public string MakeNodes(MapState map, string group, string volume) => DeviceNodes.Make(map, group, volume);
 

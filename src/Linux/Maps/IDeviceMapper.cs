@@ -28,7 +28,11 @@ internal interface IDeviceMapper
     InFlight InFlight(string number);
 
     /// <returns>False: somebody has it open, and it stays.</returns>
+    /// <exception cref="RemovalStuckException">The kernel did not finish in time.</exception>
     bool Remove(string uuid);
+
+    /// <summary>UUIDs of the maps whose removal is overdue.</summary>
+    IReadOnlyList<string> StuckRemovals { get; }
 
     /// <summary>Gone as soon as nobody has it open.</summary>
     void RemoveWhenClosed(string uuid);

@@ -28,6 +28,9 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
     Socket? client;
     ITimer? timer;
 
+    /// <summary>Without it, a crash while the watchdog is armed resets the host.</summary>
+    public KeptConnection? Kept { get; init; }
+
     public bool IsUnsafe => false;
 
     public string Name => "pve";
@@ -38,6 +41,7 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
 
     public string? Prepare(LeaseTiming timing)
     {
+        Kept?.Recover(left => left.Send("V"u8));
         // The deadline of a healthy node is always at least half of its lease away.
         var needed = Math.Max(ShortestTimeout.TotalSeconds, (ResetAfter - timing.Expiry / 2).TotalSeconds);
         if (timing.WatchdogTimeout.TotalSeconds < needed)
@@ -79,15 +83,25 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
         try
         {
+            Kept?.Keep(socket);
             socket.Connect(new UnixDomainSocketEndPoint(socketPath));
-            (client, timer) = (socket, bootClock.CreateTimer(_ => Renew(), null, Interval, Timeout.InfiniteTimeSpan));
+            (client, timer) = (socket, bootClock.CreateTimer(_ => Renew(), null, UntilRenewal(), Timeout.InfiniteTimeSpan));
             return null;
         }
         catch (SocketException)
         {
+            Kept?.Close(socket);
             socket.Dispose();
             return $"watchdog-mux does not respond at {socketPath}. Start it, or choose another --watchdog";
         }
+    }
+
+    /// <summary>All nodes of a host renew at the same instants, which leaves the daemon its quiet seconds.</summary>
+    TimeSpan UntilRenewal()
+    {
+        var left = Interval - TimeSpan.FromTicks(bootClock.GetElapsedTime(0).Ticks % Interval.Ticks);
+        // A timer may fire slightly early.
+        return left < TimeSpan.FromSeconds(1) ? left + Interval : left;
     }
 
     void Renew()
@@ -98,7 +112,7 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
             {
                 Send("\0"u8);
             }
-            timer?.Change(Interval, Timeout.InfiniteTimeSpan);
+            timer?.Change(UntilRenewal(), Timeout.InfiniteTimeSpan);
         }
     }
 
@@ -118,7 +132,11 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
     void Close()
     {
         timer?.Dispose();
-        client?.Dispose();
+        if (client is not null)
+        {
+            Kept?.Close(client);
+            client.Dispose();
+        }
         (client, timer) = (null, null);
     }
 }

@@ -10,8 +10,7 @@ namespace OvirtSpm.Linux.Watchdogs;
 /// Up to 3.8.5 it has the device open from its start, with 60 s. Later ones open it when the first client asks, with the time that one asks
 /// for, and close it after the last client: one that only holds on is guarded by nothing. So the device is asked for, and believed in only
 /// when wdmd says that it was fed just now.
-/// A client that goes away while it holds on keeps its expiry time: unlike a device of our own, what a killed node left armed cannot be
-/// taken back, and the machine is reset. sanlock behaves the same.
+/// A client that disconnects while armed keeps its expiry time, and no other connection can clear it: see <see cref="KeptConnection"/>.
 /// </remarks>
 /// <param name="name">As wdmd's own log shows it.</param>
 public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bootClock, ILogger log) : IWatchdog, IDisposable
@@ -23,10 +22,18 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
     readonly Lock gate = new();
     LeaseTiming? timing;
     Socket? held;
+    TimeSpan resetBy;
+
+    /// <summary>Without it, a crash while the watchdog is armed resets the host.</summary>
+    public KeptConnection? Kept { get; init; }
 
     public bool IsUnsafe => false;
 
     public string Name => "wdmd";
+
+    public string? PendingReset => bootClock.GetElapsedTime(0) >= resetBy ? null
+        : "wdmd is about to reset this host, because the node and its keeper process were both killed while the watchdog was armed. "
+            + "Shut down or migrate the guests now";
 
     public bool IsArmed
     {
@@ -44,6 +51,11 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         lock (gate)
         {
             this.timing = timing;
+            if (Kept?.Recover(Release) == false)
+            {
+                resetBy = bootClock.GetElapsedTime(0) + timing.HostDead;
+                log.Fail($"{PendingReset}");
+            }
             try
             {
                 // Closed again at once: wdmd closes the device, too, if nobody else needs it.
@@ -75,12 +87,13 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             {
                 // Another wdmd knows nothing of this client, and may have stopped the device when it started.
                 log.Warn($"the connection to wdmd was lost: {failed.Message}. Reconnecting");
+                Kept?.Close(held!);
                 held!.Dispose();
                 held = null;
             }
             try
             {
-                return Hold(expiresAt);
+                return PendingReset ?? Hold(expiresAt);
             }
             catch (SocketException failed)
             {
@@ -100,16 +113,13 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             try
             {
-                held.Send(WdmdMessage.Of(WdmdMessage.Live));
-                held.Send(WdmdMessage.Of(WdmdMessage.LetGo));
-                // Nothing but this is answered, and messages are taken in order. wdmd looks for a connection that was closed before it
-                // reads what is left in it: closed without waiting, we would be a client that died while it held on.
-                AskStatus(held);
+                Release(held);
             }
             catch (SocketException failed)
             {
                 log.Fail($"wdmd could not be notified that no writes are outstanding, and may reset this host: {failed.Message}");
             }
+            Kept?.Close(held);
             held.Dispose();
             held = null;
         }
@@ -128,6 +138,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             {
                 return unguarded;
             }
+            Kept?.Keep(daemon);
             daemon.Send(WdmdMessage.Of(WdmdMessage.Hold));
             Tell(daemon, expiresAt);
             (held, daemon) = (daemon, null);
@@ -135,7 +146,11 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         }
         finally
         {
-            daemon?.Dispose();
+            if (daemon is not null)
+            {
+                Kept?.Close(daemon);
+                daemon.Dispose();
+            }
         }
     }
 
@@ -188,10 +203,14 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
                 + ": it may not reset this host in time. See its log for the cause and fix it, or choose another --watchdog";
     }
 
-    static byte[] AskStatus(Socket daemon)
+    static void Release(Socket daemon)
     {
+        daemon.ReceiveTimeout = (int)Patience.TotalMilliseconds;
+        daemon.Send(WdmdMessage.Of(WdmdMessage.Live));
+        daemon.Send(WdmdMessage.Of(WdmdMessage.LetGo));
+        // wdmd drops the unread messages of a closed connection. The reply to this one proves that it has read the others.
         daemon.Send(WdmdMessage.Of(WdmdMessage.Status));
-        return Receive(daemon);
+        Receive(daemon);
     }
 
     static byte[] Receive(Socket daemon)

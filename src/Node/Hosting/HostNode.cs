@@ -86,6 +86,9 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
     /// <inheritdoc cref="Attachments"/>
     public LibvirtGuests? Libvirt { get; set; }
 
+    /// <inheritdoc cref="Attachments"/>
+    public IdleAttachments? IdleAttachments { get; set; }
+
     /// <summary>The guests of a former life are watched again.</summary>
     public bool HasGuests { get; private set; }
 

@@ -30,6 +30,7 @@ static class NodeWarnings
             Add(Care, $"this host is the interim SPM until {KnownHost.Call(deposed, node.Membership.RecordOf(deposed, life)?.Name)} has "
                 + $"stepped down or is proven dead ({fence.InterimOutlook}): thin volumes are extended, and other changes wait");
         }
+        Add(Bad, watchdog.PendingReset);
         node.Openings.ToList().ForEach(opening => Add(Note, opening));
         if (node.Counters.StaleWrites is > 0 and var stale)
         {

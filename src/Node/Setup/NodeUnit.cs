@@ -11,11 +11,41 @@ static class NodeUnit
     /// <summary>systemd runs here and knows it.</summary>
     public static bool IsThere => Exists(Name);
 
+    /// <summary>The whole host is shutting down or rebooting.</summary>
+    public static bool IsHostStopping() => Directory.Exists("/run/systemd/system") && Run("is-system-running").Output.Trim() == "stopping";
+
     public static bool Exists(string unit) => Directory.Exists("/run/systemd/system") && Run("cat", unit).ExitCode == 0;
 
     /// <summary>Starts it now and at every boot; returns when the node holds its host id.</summary>
     /// <exception cref="Refusal">It does not start.</exception>
-    public static void Start(string unit = Name) => Control(unit, "enable", "--now");
+    public static void Start(string unit = Name)
+    {
+        Control(unit, "enable", "--now");
+        AwaitJoin(unit);
+    }
+
+    /// <summary>A started unit may still be joining (R47). Its status line begins with the node's role.</summary>
+    /// <exception cref="Refusal">The node has exited.</exception>
+    public static void AwaitJoin(string unit)
+    {
+        string Show(string property) => Run("show", "--value", "--property", property, unit).Output.Trim();
+        var process = Show("InvocationID");
+        while (Show("StatusText").Split(' ', ',', ';')[0] is "" or "waiting" or "joining")
+        {
+            if (Show("SubState") != "running" || Show("InvocationID") != process)
+            {
+                throw Refusal.Unavailable($"the node exited before it had joined its pool. See 'journalctl -u {unit}' for the cause.");
+            }
+            Thread.Sleep(TimeSpan.FromSeconds(1));
+        }
+    }
+
+    /// <summary>Adds settings to another package's unit.</summary>
+    public static void Override(string unit, string settings)
+    {
+        File.WriteAllText($"{Directory.CreateDirectory($"/etc/systemd/system/{unit}.d").FullName}/ovirt-spm.conf", settings);
+        Run("daemon-reload");
+    }
 
     /// <exception cref="Refusal">systemctl failed.</exception>
     public static void Control(string unit, params string[] command)
@@ -27,16 +57,15 @@ static class NodeUnit
         }
     }
 
-    static (int ExitCode, string Errors) Run(params string[] arguments)
+    static (int ExitCode, string Output, string Errors) Run(params string[] arguments)
     {
         try
         {
-            var (code, _, errors) = ProcessRunner.Start(["systemctl", .. arguments], null).CaptureAsync().GetAwaiter().GetResult();
-            return (code, errors);
+            return ProcessRunner.Start(["systemctl", .. arguments], null).CaptureAsync().GetAwaiter().GetResult();
         }
         catch (Win32Exception absent)
         {
-            return (-1, absent.Message);
+            return (-1, "", absent.Message);
         }
     }
 }

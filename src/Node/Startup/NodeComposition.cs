@@ -11,6 +11,7 @@ using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.Node.Roles;
+using OvirtSpm.Node.Setup;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Node.Startup;
@@ -66,6 +67,7 @@ static class NodeComposition
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
         node.Attachments = new ManagedDisks(attachments);
         node.Libvirt = new LibvirtGuests(attachments, node.Attachments, new DomainDisks(common.Links, ground.Uuid, sockets));
+        node.IdleAttachments = new IdleAttachments(attachments, node.Libvirt, NodeUnit.IsHostStopping);
         live.Settled = node.Libvirt.RestoreDefinitionAsync;
         answering = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
@@ -104,11 +106,21 @@ static class NodeComposition
         options.Watchdog switch
     {
         "none" => (WatchdogKind.None, ground.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
-        "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)),
+        "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(
+            WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)
+        {
+            Kept = Kept(options, ground, log),
+        }),
         // Earlier releases reject a host record with a kind that they do not know.
-        "pve" => (WatchdogKind.Device, new MuxWatchdog(MuxWatchdog.DefaultSocket, ThisHost.BootClock, log)),
+        "pve" => (WatchdogKind.Device, new MuxWatchdog(MuxWatchdog.DefaultSocket, ThisHost.BootClock, log)
+        {
+            Kept = Kept(options, ground, log),
+        }),
         var path => (WatchdogKind.Device, new DeviceWatchdog(new WatchdogFile(path), ThisHost.BootClock, log)),
     };
+
+    static KeptConnection Kept(NodeOptions options, IControlArea ground, ILogger log) =>
+        new(SocketPlace.Of(options, ground.Uuid), $"{options.Watchdog}-{ground.Uuid}-{options.HostId}", log);
 
     /// <summary>R26: not said where nobody chose it and systemd does not run, as in most containers: nobody puts these to sleep one by one.</summary>
     static SleepWatch? Sleep(NodeOptions options, IControlArea ground, SleepGate gate, ILogger log)

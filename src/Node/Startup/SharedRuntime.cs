@@ -68,12 +68,19 @@ sealed class SharedRuntime : IDomainRuntime
     }
 
     /// <remarks>Live tasks stop first and are not awaited: they must not mistake a stopping node for a stopped guest.</remarks>
-    public Task RunAsync(Action ready, CancellationToken stop)
+    public async Task RunAsync(Action ready, CancellationToken stop)
     {
-        _ = node.LiveWork?.RunAsync(stop);
-        _ = node.Attachments?.RunAsync(stop);
-        _ = node.Libvirt?.RunAsync(stop);
-        return node.RunAsync(ready, stop);
+        using var ending = new CancellationTokenSource();
+        _ = node.LiveWork?.RunAsync(ending.Token);
+        _ = node.Attachments?.RunAsync(ending.Token);
+        _ = node.Libvirt?.RunAsync(ending.Token);
+        var running = node.RunAsync(ready, ending.Token);
+        if (await Task.WhenAny(running, Task.Delay(Timeout.InfiniteTimeSpan, ThisHost.BootClock, stop)) != running)
+        {
+            await (node.IdleAttachments?.ReleaseAsync() ?? Task.CompletedTask);
+        }
+        ending.Cancel();
+        await running;
     }
 
     public async ValueTask DisposeAsync()

@@ -10,11 +10,8 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm libvirt …</c></summary>
 static class LibvirtVerbs
 {
-    /// <summary>For a node that is joining its pool, or has not been started yet after a boot.</summary>
-    static readonly TimeSpan JoinPatience = TimeSpan.FromMinutes(5);
-
-    /// <summary>For a node that is not running: systemd restarts it within this time.</summary>
-    static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(15);
+    /// <summary>R47: for a node that is not ready. While the hook waits, libvirt cannot even list its domains.</summary>
+    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5), RetryDelay = TimeSpan.FromMilliseconds(250);
 
     static readonly Option<string> url = CommonOptions.Url();
 
@@ -46,19 +43,51 @@ static class LibvirtVerbs
         {
             var operation = parsed.GetValue(words)![1];
             var xml = await Console.In.ReadToEndAsync(stop);
-            if (operation is "migrate" or "prepare" or "release")
+            try
             {
-                var (domain, host) = (DomainXml.Parse(xml), HostDomains.Read());
-                var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
-                // Only the nodes of its own disks: a domain that hangs must not delay other guests.
-                await (host.HasGateway && parsed.GetValue(url) is null
-                    ? Task.WhenAll(layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
-                        .Select(own => CallAsync(parsed, operation, domain, own, own.Key, stop)))
-                    : CallAsync(parsed, operation, domain, layers, null, stop));
+                await (operation is "migrate" or "prepare" or "release"
+                    ? RunHookAsync(parsed, operation, DomainXml.Parse(xml), stop) : Task.CompletedTask);
+            }
+            catch (Refusal invalid) when (invalid.Code == RefusalCode.Invalid)
+            {
+                // Its exit code would be 2, which the hook script takes for a release without this command.
+                throw Refusal.Conflict(invalid.Message);
             }
         });
         return command;
     }
+
+    static async Task RunHookAsync(ParseResult parsed, string operation, DomainXml domain, CancellationToken stop)
+    {
+        var (host, start) = (HostDomains.Read(), new BootStart(domain));
+        var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
+        var mayDefer = layers.Exists(NeedsNode) && start.RecordCall() && operation == "prepare";
+        var patience = mayDefer ? TimeSpan.Zero : Patience;
+        try
+        {
+            // Only the nodes of its own disks: a domain that hangs must not delay other guests.
+            await (host.HasGateway && parsed.GetValue(url) is null
+                ? Task.WhenAll(layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
+                    .Select(own => CallAsync(parsed, operation, domain, own, own.Key, patience, stop)))
+                : CallAsync(parsed, operation, domain, layers, null, patience, stop));
+        }
+        catch (Refusal later) when (mayDefer && later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
+        {
+            start.Defer(Excerpt(domain));
+            throw Refusal.Unavailable($"{later.Message} The node will start '{domain.Name}' once it has joined its pool.");
+        }
+        if (operation == "prepare")
+        {
+            start.Clear();
+        }
+    }
+
+    /// <summary>Only what the node reads: the rest may be large, and may contain passwords.</summary>
+    static string Excerpt(DomainXml domain) => new XElement(
+        "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
+        domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
+            new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
+        new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting);
 
     static HostDomain OwnerOf(DomainLayer layer, HostDomains host) => host.All.FirstOrDefault(domain =>
         domain.Name != HostDomains.First && (layer.Path.StartsWith($"{domain.Options.State}/", StringComparison.Ordinal)
@@ -68,16 +97,12 @@ static class LibvirtVerbs
 
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
     static async Task CallAsync(
-        ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, CancellationToken stop)
+        ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, TimeSpan patience,
+        CancellationToken stop)
     {
-        // Only what the node reads: the rest may be large, and may contain passwords.
-        var request = new LibvirtHookRequest(operation, new XElement(
-            "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
-            domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
-                new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
-            new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting));
+        var request = new LibvirtHookRequest(operation, Excerpt(domain));
         var isNeeded = operation != "release" && layers.Any(NeedsNode);
-        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay(began), stop))
+        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay, stop))
         {
             try
             {
@@ -94,9 +119,8 @@ static class LibvirtVerbs
             }
             catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
             {
-                var (waited, isDown) = (Stopwatch.GetElapsedTime(began), later.Silence is not null);
-                if (isDown ? waited > RestartPatience && TimeSpan.FromMilliseconds(Environment.TickCount64) > JoinPatience
-                    : waited > JoinPatience)
+                var isDown = later.Silence is not null;
+                if (Stopwatch.GetElapsedTime(began) >= patience)
                 {
                     throw !isDown ? later : Refusal.Unavailable($"the disks of domain '{domain.Name}' need this host's node, which does "
                         + $"not respond ({later.Silence}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'.");
@@ -104,9 +128,6 @@ static class LibvirtVerbs
             }
         }
     }
-
-    /// <summary>Grows with the wait, because each attempt is a line in the node's audit log.</summary>
-    static TimeSpan RetryDelay(long began) => TimeSpan.FromSeconds(Math.Clamp(Stopwatch.GetElapsedTime(began).TotalSeconds / 8, 0.25, 3));
 
     /// <summary>Only these paths are certainly the node's. A domain with other disks must not wait for it.</summary>
     static bool NeedsNode(DomainLayer layer) => layer.Path.StartsWith("/run/spm/", StringComparison.Ordinal)

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.SpmNode.Domains;
@@ -21,6 +22,7 @@ static class NodeHost
     /// <param name="find">Locates the node's domain.</param>
     public static async Task<int> RunAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find, CancellationToken stop)
     {
+        DescriptorStore.Open();
         var log = NodeLog.Open();
         if (options.HostId != 0)
         {
@@ -47,6 +49,7 @@ static class NodeHost
         Directory.CreateDirectory(options.State);
         using var twin = LockState(options.State);
         var service = new ServiceStatus(new SystemdNotifier(), log);
+        using var readiness = service.LimitStartup(TimeProvider.System);
         if (!await service.AwaitAsync(() => WhyMissing(() => find(options.Domain())), stop))
         {
             return 0;

@@ -10,10 +10,41 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
 {
     static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    bool isUnheard;
+    /// <summary>With the default timeouts, joining takes 20 s, or 50 s after a host crash.</summary>
+    static readonly TimeSpan StorageLimit = TimeSpan.FromSeconds(30), JoinLimit = TimeSpan.FromSeconds(90);
 
-    /// <summary>The host id is held: volumes can be activated, and units that are ordered after this one may start.</summary>
-    public void Ready() => Tell(ServiceState.Ready);
+    ITimer? limit;
+    bool isUnheard;
+    volatile bool hasStorage, isReady;
+
+    /// <summary>R47: reports readiness after a bounded wait. It uses a timer, because opening the storage may hang.</summary>
+    public IDisposable LimitStartup(TimeProvider clock)
+    {
+        var began = clock.GetTimestamp();
+        return limit = clock.CreateTimer(_ => Expire(), null, StorageLimit, Timeout.InfiniteTimeSpan);
+
+        void Expire()
+        {
+            var waited = clock.GetElapsedTime(began);
+            if (hasStorage && waited < JoinLimit)
+            {
+                limit!.Change(JoinLimit - waited, Timeout.InfiniteTimeSpan);
+            }
+            else if (systemd.IsEnabled && !isReady)
+            {
+                log.Warn($"the node has not joined its pool after {waited.TotalSeconds:0} s. It keeps trying; "
+                    + "the services that are ordered after it start now");
+                Ready();
+            }
+        }
+    }
+
+    /// <summary>Units that are ordered after this one may start.</summary>
+    public void Ready()
+    {
+        isReady = true;
+        Tell(ServiceState.Ready);
+    }
 
     public void Stopping() => Tell(ServiceState.Stopping);
 
@@ -35,6 +66,7 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
                 return false;
             }
         }
+        hasStorage = true;
         return true;
     }
 

@@ -29,7 +29,14 @@ sealed class HostServices
     }
 
     /// <summary>Returns when the node holds its host id.</summary>
-    public void Start(HostDomain domain) => Run(domain.Unit, ["enable", "--now"], $"Start: spm node --config {domain.File}");
+    public void Start(HostDomain domain)
+    {
+        Run(domain.Unit, ["enable", "--now"], $"Start: spm node --config {domain.File}");
+        if (HasUnits)
+        {
+            NodeUnit.AwaitJoin(domain.Unit);
+        }
+    }
 
     /// <summary>Does not wait for the join, during which other hosts already need the gateway.</summary>
     public void Resume(HostDomain domain) => Run(domain.Unit, ["start", "--no-block"], $"Start: spm node --config {domain.File}");

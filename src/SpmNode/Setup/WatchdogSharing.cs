@@ -55,7 +55,14 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
         {
             return;
         }
-        services.Run(Wdmd, ["restart"], "Start: wdmd");
+        var device = Owner.Options.Watchdog;
+        // Without -w, wdmd takes the first watchdog.
+        if (services.HasUnits && device is not ("/dev/watchdog" or "/dev/watchdog0"))
+        {
+            NodeUnit.Override("wdmd.service",
+                $"[Service]\nExecStart=\nExecStart={ProcessRunner.Find(Wdmd, "/usr/sbin", "/sbin")} $wdmd_opts -w \"{device}\"\n");
+        }
+        services.Run(Wdmd, ["restart"], $"Start: wdmd -w {device}");
         // The daemon forks before it opens the device, so systemd reports success either way.
         if (services.HasUnits && !SpinWait.SpinUntil(() => LocalSocket.Answers(WdmdWatchdog.DefaultSocket), TimeSpan.FromSeconds(30)))
         {

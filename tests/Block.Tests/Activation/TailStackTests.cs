@@ -37,6 +37,18 @@ public class TailStackTests
         Assert.Null(kernel.Write(guest, 5 * Extent).Result);
     }
 
+    [Theory]
+    [InlineData("-spmgate1")]
+    [InlineData("-spmhold1")]
+    public void R47_the_read_of_a_killed_program_does_not_hang_the_removal(string layer)
+    {
+        Make(1 * Extent);
+        var read = kernel.Write(volume.Uuid + layer, 0, isRead: true);
+        Assert.Equal((false, null), (TailRemoval.TryRemove(kernel, volume), read.Result));
+        kernel.Set(kernel.Find(guest)! with { OpenCount = 0 });
+        Assert.Equal((true, "EIO", 1), (TailRemoval.TryRemove(kernel, volume), read.Result, kernel.Count));
+    }
+
     /// R15, from the first activation on: what nobody has written to may be kept back.
     [Theory]
     [InlineData(1 * Extent, 2 * Extent)]
@@ -134,9 +146,9 @@ public class TailStackTests
         var stack = Make(1 * Extent);
         Grow(stack, 3 * Extent);
         Grow(stack, 5 * Extent);
-        Assert.False(TailStack.TryRemove(kernel, volume));
+        Assert.False(TailRemoval.TryRemove(kernel, volume));
         kernel.Set(kernel.Find(guest)! with { OpenCount = 0 });
-        Assert.True(TailStack.TryRemove(kernel, volume));
+        Assert.True(TailRemoval.TryRemove(kernel, volume));
         Assert.Equal(volume.Uuid, kernel.Only.Uuid);
     }
 
@@ -225,7 +237,7 @@ public class TailStackTests
                 return;
             }
             machine.kernel.Set(machine.kernel.Find(guest)! with { OpenCount = 0 });
-            Assert.True(TailStack.TryRemove(machine.kernel, volume));
+            Assert.True(TailRemoval.TryRemove(machine.kernel, volume));
             Assert.Equal(1, machine.kernel.Count);
         }
     }

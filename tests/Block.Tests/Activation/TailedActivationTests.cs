@@ -36,6 +36,50 @@ public class TailedActivationTests
     }
 
     [Fact]
+    public async Task R47_a_read_of_the_hold_itself_fails_and_gets_no_space()
+    {
+        var (host, _) = await ActiveAsync();
+        var hold = TailLayers.HoldOf(volume!, 1).Uuid;
+        kernel.Set(kernel.Find(hold)! with { OpenCount = 1 });
+        var read = kernel.Write(hold, 0, isRead: true);
+        await PassUntilAsync(host, () => read.Result is not null);
+        Assert.Equal("EIO", read.Result);
+        Assert.Empty(host.Asked);
+    }
+
+    [Fact]
+    public async Task R47_a_stray_read_does_not_shorten_the_wait_of_a_write()
+    {
+        var (host, _) = await ActiveAsync();
+        var isRequested = false;
+        host.AskForHeld = (_, _, _) =>
+        {
+            isRequested = true;
+            return Task.FromResult(GrowthAnswer.Later);
+        };
+        var read = kernel.Write(Guest, 3 * Sectors, isRead: true);
+        // The write arrives just after the read has failed, before the node has seen the gate empty.
+        await PassUntilAsync(host, () => read.Result is not null && kernel.Find(TailLayers.HoldOf(volume!, 1).Uuid)!.IsSuspended);
+        var write = Write(Sectors + 5);
+        await PassUntilAsync(host, () => isRequested || write.Result is not null);
+        Assert.Null(write.Result);
+    }
+
+    [Fact]
+    public async Task R47_a_volume_whose_removal_is_stuck_stays_marked_and_is_not_handed_out()
+    {
+        var (host, active) = await ActiveAsync();
+        kernel.Set(kernel.Find(Guest)! with { OpenCount = 0 });
+        kernel.Before = call => _ = call == "remove" ? throw new RemovalStuckException(Guest) : 0;
+        await Assert.ThrowsAsync<RemovalStuckException>(() => host.Activator.DeactivateAsync(active.Volume));
+        await Assert.ThrowsAsync<Refusal>(() => host.Activator.ActivateAsync($"{active.Volume}", readOnly: false));
+        Assert.Equal(SlotUse.ReadWrite, (await host.Maps.ReadOwnAsync()).UseOf(active.Slot));
+        kernel.Before = null;
+        await host.Activator.DeactivateAsync(active.Volume);
+        Assert.Equal(0, kernel.Count);
+    }
+
+    [Fact]
     public async Task A_top_that_was_a_snapshot_for_a_while_holds_writes_again_up_to_its_new_size()
     {
         var (host, active) = await ActiveAsync();

@@ -144,9 +144,16 @@ internal sealed class FakeDeviceMapper : IDeviceMapper
         {
             return false;
         }
+        lock (guard)
+        {
+            Assert.False(maps.TryGetValue(uuid, out var map) && pending.Exists(read => read.IsRead && Uses(map, read.Device)),
+                $"the removal of {uuid} closes a map with a queued read, and hangs");
+        }
         maps.Remove(uuid);
         return true;
     }
+
+    public IReadOnlyList<string> StuckRemovals => [];
 
     public void RemoveWhenClosed(string uuid) => Change("remove later");
 

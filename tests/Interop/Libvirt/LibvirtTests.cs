@@ -69,7 +69,7 @@ public sealed class LibvirtTests
         await a.DoAsync("virsh start vm");
         await pool.WritesOnAsync(a);
 
-        // The stop is missed while the node is down, and libvirt's autostart waits for the node.
+        // The stop is missed while the node is down, and the node repeats an autostart that came too early.
         await a.KillAsync("node", "TERM");
         await a.DoAsync("virsh autostart vm; virsh destroy vm");
         await a.StartNodeAsync();
@@ -78,7 +78,9 @@ public sealed class LibvirtTests
         await a.KillAsync("libvirtd", "TERM");
         await a.KillAsync("node", "TERM");
         await a.DoAsync("rm -rf /run/libvirt /run/spm");
-        await Task.WhenAll(a.StartLibvirtAsync(), a.StartNodeAsync());
+        await a.StartLibvirtAsync();
+        await a.RefusedAsync("virsh start vm", "The node will start 'vm'");
+        await a.StartNodeAsync();
         await pool.WritesOnAsync(a);
         await a.WatchesAsync();
         await a.DoAsync("virsh destroy vm");

@@ -76,6 +76,18 @@ public sealed class AttachmentTests
             (await Assert.ThrowsAsync<Refusal>(() => to.Client.AttachAsync("db", new()))).Reason == AttachRequest.HostDead);
     }
 
+    [Fact]
+    public async Task R47_a_stopping_node_detaches_the_disk_of_a_guest_that_has_exited()
+    {
+        await using var pool = await LivePool.StartAsync("block", 2, "db");
+        var (other, stopping) = (pool.Nodes[0], pool.Nodes[1]);
+        await StartAsync(pool, stopping, life: 1, incoming: false);
+        await NodeCluster.WaitAsync("the guest is watched", async () => await stopping.Client.GuestsAsync() is [{ State: "running" }]);
+        await pool.Guest.QuitAsync();
+        await stopping.EndAsync();
+        await DeactivatedAsync(other);
+    }
+
     /// <summary>The source of a migration keeps a detached disk active until it sees that the destination has it or has given up.</summary>
     static Task DeactivatedAsync(TestNode node) => NodeCluster.WaitAsync("no volume is active", async () =>
         (await node.Client.AskAsync(new ListVolumesRequest())).All(volume => volume.ActiveOn.Count == 0));

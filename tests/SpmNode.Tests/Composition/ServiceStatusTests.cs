@@ -34,6 +34,21 @@ public sealed class ServiceStatusTests
         Assert.False(await waiting.WaitAsync(Hang.Limit));
     }
 
+    [Theory]
+    [InlineData(false, 30)]
+    [InlineData(true, 90)]
+    public async Task R47_a_node_that_cannot_join_lets_the_boot_continue(bool hasStorage, int seconds)
+    {
+        var (systemd, clock) = (new Systemd(IsEnabled: true), new ManualClock());
+        var service = new ServiceStatus(systemd, new ListLogger());
+        using var limit = service.LimitStartup(clock);
+        await (hasStorage ? service.AwaitAsync(() => null, default) : Task.CompletedTask);
+        clock.Pass(TimeSpan.FromSeconds(seconds - 1));
+        Assert.Empty(systemd.Told);
+        clock.Pass(TimeSpan.FromSeconds(1));
+        Assert.Equal(["READY=1"], systemd.Told);
+    }
+
     /// He sees at once that he mistyped its path.
     [Fact]
     public async Task A_person_who_starts_a_node_does_not_wait() =>

@@ -28,6 +28,7 @@ public sealed class MuxWatchdogTests : IDisposable
     public void The_host_is_reset_after_its_deadline_and_before_another_takes_over(int ioTimeout, int watchdogTimeout)
     {
         const int LastRenewal = 100;
+        clock.Pass(TimeSpan.FromSeconds(3));
         Assert.Null(watchdog.Prepare(Timing(ioTimeout, watchdogTimeout)));
         Assert.Equal("V", Rest(daemon.Accept()));
         Assert.Null(Feed(8 * ioTimeout));
@@ -42,6 +43,8 @@ public sealed class MuxWatchdogTests : IDisposable
                 Assert.Equal([0], message[..client.Receive(message)]);
                 // Long enough for the daemon to feed its device, and short enough for it not to warn.
                 Assert.InRange(second - heard[^1], 5, 50);
+                // The same instants for every node of the host, whenever it connected.
+                Assert.Equal(0, clock.GetElapsedTime(0).TotalSeconds % 10);
                 heard.Add(second);
             }
         }

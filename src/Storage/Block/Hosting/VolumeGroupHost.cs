@@ -58,6 +58,7 @@ sealed class VolumeGroupHost(
             WarningReply.Care, $"volume {one.Volume} ran out of space, and its guest is not watched, so it may be paused. After "
                 + "'spm guest watch', it resumes as soon as there is space. If it has exited, deactivate the volume")),
         .. Paths?.Warnings ?? [],
+        .. activator.Mapped?.Warnings ?? [],
     ];
 
     public IReadOnlyList<string> FragmentedDisks =>

@@ -151,6 +151,11 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
             mapper.RemoveNodes(identity.Name, identity.Group, identity.Volume);
             return new DeactivateOutcome.Returned();
         }
+        catch (RemovalStuckException)
+        {
+            closed = true;
+            throw;
+        }
         finally
         {
             changing.Release();

@@ -16,11 +16,15 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     /// <summary>A volume that a map does not suit is served on a socket instead of being refused.</summary>
     public bool IsOptional { get; init; }
 
+    public IEnumerable<WarningReply> Warnings =>
+        mapper.StuckRemovals.Select(uuid => new WarningReply(WarningReply.Bad, RemovalStuckException.Describe(uuid)));
+
     public bool Has(VolumeGroup group, LogicalVolume volume) => Find(group, volume) is not null;
 
     /// <summary>Is it to be mapped, or does a guest of a former life of this node have it open as a map?</summary>
     public bool Wants(VolumeGroup group, LogicalVolume volume, bool suits) =>
-        (mapsNew && (suits || !IsOptional)) || !TailStack.TryRemove(mapper, MapIdentity.Of(group, volume)) || Find(group, volume) is { OpenCount: > 0 };
+        (mapsNew && (suits || !IsOptional)) || !TailRemoval.TryRemove(mapper, MapIdentity.Of(group, volume))
+        || Find(group, volume) is { OpenCount: > 0 };
 
     /// <summary>As <see cref="Open"/>, on a thread that udev, or a device that does not answer, may keep waiting.</summary>
     /// <param name="isThin">It has a guest's map also when it has grown to its full size: that path stands in the guest's configuration.</param>
@@ -34,7 +38,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         try
         {
             // One that nobody has open is made again.
-            var isOpen = !TailStack.TryRemove(mapper, identity);
+            var isOpen = !TailRemoval.TryRemove(mapper, identity);
             mayTurn |= isOpen && TailStack.WasStandby(mapper, identity);
             // Whoever has the volume's own map open goes on with that.
             var holds = HoldsNew && mapsNew && (!readOnly || mayTurn) && (isOpen || isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 });
@@ -99,7 +103,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     public bool TryRelease(VolumeGroup group, LogicalVolume volume)
     {
         var identity = MapIdentity.Of(group, volume);
-        if (!TailStack.TryRemove(mapper, identity))
+        if (!TailRemoval.TryRemove(mapper, identity))
         {
             // R17, R31: no activation of this node lets go on what waits there.
             TailStack.FailAll(mapper, identity.Uuid);
@@ -126,7 +130,8 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
 
     /// <summary>R11: of a slot that nobody here holds: is its volume open as a map? One that is not goes.</summary>
     public bool StillMaps(VolumeGroup group, int slot) =>
-        group.LogicalVolumes.Any(volume => VolumeTags.Parse(volume.Tags, out _).Slot == slot && !TryRelease(group, volume));
+        group.LogicalVolumes.Any(volume => VolumeTags.Parse(volume.Tags, out _).Slot == slot
+            && !UnlessStuck(() => TryRelease(group, volume)));
 
     /// <summary>Maps of the domain that no entry of this machine covers: a host that was confirmed dead, a volume that is gone, or lvchange.</summary>
     /// <remarks>An open one is cut off only if it lies where its volume does not. An administrator's <c>lvchange -ay</c> is named and left alone.</remarks>
@@ -149,7 +154,8 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             }
             // R17: no activation of this node stands behind it who could let what waits go on.
             TailStack.FailAll(mapper, uuid);
-            if (TailStack.TryRemove(mapper, new MapIdentity(uuid, map.Name, group.Name, volume?.Name ?? "")) && mapper.Remove(uuid))
+            var identity = new MapIdentity(uuid, map.Name, group.Name, volume?.Name ?? "");
+            if (UnlessStuck(() => TailRemoval.TryRemove(mapper, identity) && mapper.Remove(uuid)))
             {
                 notes.Add($"map {map.Name} removed: the activation map on the LUN does not list its volume");
             }
@@ -167,6 +173,19 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             }
         }
         return notes;
+    }
+
+    /// <summary>R47: a stuck map counts as open, so that a pass over all volumes reaches the others.</summary>
+    static bool UnlessStuck(Func<bool> remove)
+    {
+        try
+        {
+            return remove();
+        }
+        catch (RemovalStuckException)
+        {
+            return false;
+        }
     }
 
     MapState? Find(VolumeGroup group, LogicalVolume volume) => mapper.Find(LvmDeviceName.UuidOf(group.Uuid, volume.Uuid));

@@ -116,7 +116,7 @@ internal sealed class TailStack
             }
         }
         var used = chain.Links.SelectMany(link => new[] { stack.GateOf(link), stack.HoldOf(link) }).Append(guest.Uuid).ToHashSet();
-        RemoveEach(mapper, [.. layers.Select(map => map.Uuid).Where(uuid => !used.Contains(uuid))]);
+        TailRemoval.RemoveEach(mapper, [.. layers.Select(map => map.Uuid).Where(uuid => !used.Contains(uuid))]);
         if (reserveBytes is null)
         {
             stack.Drop();
@@ -153,7 +153,7 @@ internal sealed class TailStack
             (_chain, IsReadOnly) = (before, wasReadOnly);
             throw;
         }
-        RemoveEach(_mapper, [.. before.Links.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
+        TailRemoval.RemoveEach(_mapper, [.. before.Links.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
     }
 
     /// <summary>The volume's own map has grown: what waits and fits goes on, the rest waits behind the new end.</summary>
@@ -214,7 +214,7 @@ internal sealed class TailStack
         _shaped = (to.EndBytes, HeldGate(to));
         var gone = to.Links.Where(link => link.Gate != _shaped.Gate).ToList();
         _chain = _chain with { Links = [.. _chain.Links.Except(gone)] };
-        RemoveEach(_mapper, [.. gone.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
+        TailRemoval.RemoveEach(_mapper, [.. gone.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
     }
 
     /// <summary>R15: what waits goes into the reserve; what is behind that fails, and so will every later write until there is space.</summary>
@@ -276,21 +276,8 @@ internal sealed class TailStack
         return true;
     }
 
-    /// <returns>False: somebody has the guest's map open, and all stays.</returns>
-    public static bool TryRemove(IDeviceMapper mapper, MapIdentity volume)
-    {
-        var guest = TailLayers.GuestOf(volume);
-        if (mapper.Find(guest.Uuid) is not null)
-        {
-            if (!mapper.Remove(guest.Uuid))
-            {
-                return false;
-            }
-            mapper.RemoveNode(guest.Name);
-        }
-        RemoveEach(mapper, [.. mapper.List().Where(uuid => TailLayers.IsOf(volume.Uuid, uuid))]);
-        return true;
-    }
+    /// <summary>A program has opened the hold itself, as <c>parted -l</c> does. No gate counts its reads.</summary>
+    public bool HasStrayOpener() => !_chain.IsDropped && _mapper.Find(HoldOf(_chain.Links[^1])) is { OpenCount: > 1 };
 
     /// <summary>R11: whoever has it open gets errors from now on, and what waits does, too.</summary>
     public static void CutOff(IDeviceMapper mapper, string volumeUuid)
@@ -371,19 +358,4 @@ internal sealed class TailStack
 
     private static List<MapState> LayersOf(IDeviceMapper mapper, string volumeUuid) =>
         [.. mapper.List().Where(uuid => TailLayers.IsOf(volumeUuid, uuid)).Select(mapper.Find).OfType<MapState>()];
-
-    /// <summary>Each of them is open through another one's table, in an order that only the tables know.</summary>
-    private static void RemoveEach(IDeviceMapper mapper, IReadOnlyList<string> uuids)
-    {
-        for (var left = uuids; left.Count > 0;)
-        {
-            var still = left.Where(uuid => !mapper.Remove(uuid)).ToList();
-            if (still.Count == left.Count)
-            {
-                // Somebody looks at one of them ('dmsetup', a scan): found and removed by the next life, or with the volume.
-                return;
-            }
-            left = still;
-        }
-    }
 }

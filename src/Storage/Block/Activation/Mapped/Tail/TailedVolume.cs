@@ -15,6 +15,9 @@ internal sealed class TailedVolume : IMappedVolume
     /// <summary>Between looks for a hold that somebody else let go.</summary>
     private static readonly TimeSpan HoldAgainAfter = TimeSpan.FromSeconds(1);
 
+    /// <summary>A scan tries several reads in a row, which need not each wait for the hold limit.</summary>
+    private static readonly TimeSpan FailStraysFor = TimeSpan.FromSeconds(5);
+
     private readonly IDeviceMapper _mapper;
     private readonly MappedVolume _volume;
     private readonly TailStack _stack;
@@ -23,7 +26,7 @@ internal sealed class TailedVolume : IMappedVolume
     private readonly SemaphoreSlim _changing = new(1);
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
-    private long? _reshapingSince, _waitingSince;
+    private long? _reshapingSince, _waitingSince, _writingSince, _straySince;
     private bool _isAsking, _poolFull;
     private long _heldAgain;
     private InFlight _waiting;
@@ -109,8 +112,15 @@ internal sealed class TailedVolume : IMappedVolume
         var removed = false;
         await LockedAsync(() =>
         {
-            removed = _closed || TailStack.TryRemove(_mapper, _volume.Identity);
-            _closed = removed;
+            try
+            {
+                _closed = removed = TailRemoval.TryRemove(_mapper, _volume.Identity) || _closed;
+            }
+            catch (RemovalStuckException)
+            {
+                _closed = true;
+                throw;
+            }
         });
         if (!removed)
         {
@@ -197,7 +207,7 @@ internal sealed class TailedVolume : IMappedVolume
             catch (Exception failed)
             {
                 // Whatever it was: nobody else would end what waits.
-                Say(failed);
+                Say(failed.Message);
             }
             try
             {
@@ -219,6 +229,7 @@ internal sealed class TailedVolume : IMappedVolume
         if (_clock.GetElapsedTime(_heldAgain, now) >= HoldAgainAfter)
         {
             _heldAgain = now;
+            _straySince = _stack.HasStrayOpener() ? _straySince ?? now : null;
             if (_stack.HoldAgain())
             {
                 _options.Log.Warn($"volume {_volume.Identity.Volume}: another program released the held writes; "
@@ -229,6 +240,7 @@ internal sealed class TailedVolume : IMappedVolume
         if (_waiting.IsNone)
         {
             Ended("grown");
+            FailStrayReads(now);
             if (_stack.SizeBytes < SizeBytes && !_stack.IsStandby && _reshapingSince is null)
             {
                 // R45: the maps of an earlier release end at the nominal size.
@@ -239,8 +251,10 @@ internal sealed class TailedVolume : IMappedVolume
         {
             (_waitingSince, _poolFull) = (now, false);
         }
+        // R47: a stray read must not use up the time that a later write may wait.
+        _writingSince = _waiting.Writes > 0 ? _writingSince ?? now : null;
         var look = new TailLook(
-            _waiting, _waitingSince is { } since ? _clock.GetElapsedTime(since, now) : TimeSpan.Zero, _stack.IsShaped, _stack.IsDropped,
+            _waiting, _clock.GetElapsedTime(_writingSince ?? _waitingSince ?? now, now), _stack.IsShaped, _stack.IsDropped,
             _reshapingSince is { } begun ? _clock.GetElapsedTime(begun, now) : null, _isAsking, _poolFull);
         switch (_stack.IsStandby ? look.NextInStandby(_options.HoldLimit, _stack.HoldsReads) : look.Next(_options.HoldLimit))
         {
@@ -264,11 +278,25 @@ internal sealed class TailedVolume : IMappedVolume
                 Ended("limit");
                 break;
             case TailStep.FailReads:
-                _options.Log.Warn(
-                    $"volume {_volume.Identity.Volume}: the guest read past the end, where nothing has been written; the read fails");
                 _stack.Fail();
+                Say("a program read past the end, where nothing has been written; the read fails");
                 break;
         }
+    }
+
+    /// <summary>R47. Not in standby, where the guest's first request may arrive at any moment and must not fail (G4).</summary>
+    private void FailStrayReads(long now)
+    {
+        if (_straySince is not { } since || _stack.IsStandby || _clock.GetElapsedTime(since, now) < _options.HoldLimit)
+        {
+            return;
+        }
+        if (_clock.GetElapsedTime(since, now) > _options.HoldLimit + FailStraysFor || !_stack.HasStrayOpener())
+        {
+            _straySince = null;
+            return;
+        }
+        _stack.Fail();
     }
 
     /// <summary>Not waited for while anything else is kept from happening: a write that came behind the end meanwhile must find somebody who lets it go.</summary>
@@ -290,7 +318,7 @@ internal sealed class TailedVolume : IMappedVolume
             catch (IOException failed)
             {
                 // It is tried again: the maps are as they were.
-                Say(failed);
+                Say(failed.Message);
                 await LockedAsync(() => _reshapingSince = null);
             }
         });
@@ -302,14 +330,14 @@ internal sealed class TailedVolume : IMappedVolume
         {
             _options.Metrics?.Held(_clock.GetElapsedTime(since), how);
         }
-        _waitingSince = null;
+        _waitingSince = _writingSince = null;
     }
 
-    private void Say(Exception failed)
+    private void Say(string problem)
     {
-        if (_said != failed.Message)
+        if (_said != problem)
         {
-            _options.Log.Warn($"volume {_volume.Identity.Volume}, tail device: {_said = failed.Message}");
+            _options.Log.Warn($"volume {_volume.Identity.Volume}, tail device: {_said = problem}");
         }
     }
 

@@ -1,0 +1,73 @@
+using System.Net.Sockets;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Attachments;
+
+/// <summary>R47: detaches idle disks before the node stops, because other hosts cannot take them from a stopped node.</summary>
+/// <remarks>That a disk is not open does not suffice: its guest may be starting, or reconnecting to its NBD socket.</remarks>
+sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Func<bool> isHostStopping)
+{
+    /// <summary>The task of a guest that has exited is settled within 9 s.</summary>
+    static readonly TimeSpan Limit = TimeSpan.FromSeconds(20), Poll = TimeSpan.FromMilliseconds(100);
+
+    readonly LiveHost host = disks.Host;
+
+    /// <summary>Call while the node is still running: its loops settle the tasks and detach the disks.</summary>
+    public async Task ReleaseAsync()
+    {
+        try
+        {
+            await (disks.IsReady && !disks.List.All.IsEmpty ? Task.Run(EndAllAsync).WaitAsync(Limit, host.Clock) : Task.CompletedTask);
+        }
+        catch (Exception failed)
+        {
+            // Whatever failed, the node must go on to release its leases.
+            host.Log.Warn($"idle disks may stay attached to this host until its node runs again: {failed.Message}");
+        }
+    }
+
+    async Task EndAllAsync()
+    {
+        var hostStops = new Lazy<bool>(isHostStopping);
+        foreach (var one in disks.List.All.Where(one => !one.HasEnded))
+        {
+            var isUnused = one.IsLibvirt ? libvirt.HasExited(one)
+                : one.Peer is null && (HasExited(one.Guest) || hostStops.Value);
+            // Other guests may have a reader's volume open.
+            if (isUnused && (one is { IsLibvirt: true, State: AttachmentState.Reader } || !await host.Volumes.IsOpenAsync(one.Volume)))
+            {
+                disks.List.Update([one], idle => idle with { HasEnded = true });
+            }
+        }
+        foreach (var guest in disks.List.All.GroupBy(one => one.Guest).Where(guest => guest.All(one => one.HasEnded)))
+        {
+            await host.Guests.ForgetAtAsync(guest.Key);
+        }
+        while (disks.IsReady && disks.List.All.Exists(one => one is { HasEnded: true, IsCovered: false }))
+        {
+            await host.PauseAsync(Poll);
+        }
+    }
+
+    /// <summary>A guest that was never seen may be about to start.</summary>
+    bool HasExited(string qmp) => host.Guests.At(qmp).Watch is { State.Sessions: > 0 } && HasNoListener(qmp);
+
+    static bool HasNoListener(string qmp)
+    {
+        if (!File.Exists(qmp))
+        {
+            return true;
+        }
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
+        try
+        {
+            socket.Connect(new UnixDomainSocketEndPoint(qmp));
+            return false;
+        }
+        catch (SocketException failed)
+        {
+            return failed.SocketErrorCode == SocketError.ConnectionRefused;
+        }
+    }
+}

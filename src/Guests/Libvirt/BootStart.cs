@@ -1,0 +1,64 @@
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>R47: the start of a guest at boot. The hook defers it if a node is late, and <see cref="DeferredStarts"/> repeats it.</summary>
+/// <remarks>The records are in libvirt's runtime directory, so they last as long as its own record that autostart has run.</remarks>
+sealed class BootStart(DomainXml domain)
+{
+    const string Folder = "/run/libvirt/spm", Deferred = ".deferred";
+
+    /// <summary>Lists the guests that libvirt-guests stopped at shutdown, until it has tried to start them all.</summary>
+    const string GuestList = "/var/lib/libvirt/libvirt-guests";
+
+    public DomainXml Domain => domain;
+
+    /// <summary>Changes whenever the hook defers the start; null if it is not deferred.</summary>
+    public DateTime? DeferredAt => new FileInfo(PathOf(Deferred)) is { Exists: true } file ? file.LastWriteTimeUtc : null;
+
+    /// <summary>False after <c>virsh autostart --disable</c>.</summary>
+    public bool IsWanted => File.Exists($"/etc/libvirt/qemu/autostart/{domain.Name}.xml") || File.Exists(PathOf(".listed"));
+
+    public static List<BootStart> AllDeferred() => !Directory.Exists(Folder) ? [] :
+        [.. Directory.GetFiles(Folder, $"*{Deferred}").OrderBy(File.GetLastWriteTimeUtc)
+            .Select(file => new BootStart(DomainXml.Parse(File.ReadAllText(file))))];
+
+    /// <summary>Records a hook call. libvirt does not tell the hook why a guest starts, but a start at boot is its first call.</summary>
+    /// <returns>Whether a start may be deferred. Later ones, such as <c>virsh restore</c>, must not turn into a plain start.</returns>
+    public bool RecordCall()
+    {
+        if (File.Exists(PathOf(".seen")))
+        {
+            return DeferredAt is not null && IsWanted;
+        }
+        try
+        {
+            Directory.CreateDirectory(Folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            File.WriteAllText(PathOf(".seen"), "");
+            if (File.Exists(GuestList) && File.ReadAllText(GuestList).Contains($"{domain.Uuid}", StringComparison.Ordinal))
+            {
+                File.WriteAllText(PathOf(".listed"), "");
+            }
+            return IsWanted;
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            // A full /run must not keep a guest from starting or stopping.
+            return false;
+        }
+    }
+
+    public void Defer(string xml)
+    {
+        File.WriteAllText(PathOf(".new"), xml);
+        File.Move(PathOf(".new"), PathOf(Deferred), overwrite: true);
+    }
+
+    public void Clear()
+    {
+        if (DeferredAt is not null)
+        {
+            File.Delete(PathOf(Deferred));
+        }
+    }
+
+    string PathOf(string suffix) => $"{Folder}/{domain.Uuid}{suffix}";
+}

@@ -1,0 +1,82 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+
+namespace OvirtSpm.Linux.Watchdogs;
+
+/// <summary>R21: keeps the connection to a watchdog daemon open across a crash, so that the restarted node can disarm it.</summary>
+/// <remarks>
+/// Either holder suffices, and neither renews the connection. systemd's store survives a kill of the whole control group; the keeper
+/// process works without systemd, and survives a stop of the unit. If both fail, a crash resets the host, which is safe.
+/// </remarks>
+/// <param name="name">Includes the domain and the host id, because the lock of R7 proves nothing about any other.</param>
+public sealed class KeptConnection(string directory, string name, ILogger log)
+{
+    const int SHUT_RDWR = 2;
+
+    readonly KeeperProcess keeper = new(Path.Combine(directory, $"{name}.pid"));
+
+    /// <summary>Call before the daemon can consider the socket armed.</summary>
+    public void Keep(Socket socket)
+    {
+        Try(() => DescriptorStore.Add(name, (int)socket.Handle));
+        Try(() => keeper.Start((int)socket.Handle));
+    }
+
+    /// <summary>Ends the connection, whichever processes still have it open.</summary>
+    public void Close(Socket socket)
+    {
+        _ = Libc.shutdown((int)socket.Handle, SHUT_RDWR);
+        Forget();
+    }
+
+    /// <summary>Disarms and ends the connection of a crashed node. The caller holds the lock of R7.</summary>
+    /// <returns>False if there was one and it is lost.</returns>
+    public bool Recover(Action<Socket> disarm)
+    {
+        var (descriptors, wasKept) = (DescriptorStore.Take(name), false);
+        Try(() =>
+        {
+            wasKept = keeper.Recorded is not null;
+            descriptors.AddRange(keeper.Take() is { } kept ? [kept] : []);
+        });
+        foreach (var descriptor in descriptors)
+        {
+            // .NET rejects synchronous calls on an inherited non-blocking socket.
+            using var socket = new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) { Blocking = true, SendTimeout = 2000 };
+            try
+            {
+                disarm(socket);
+                log.Say("disarmed the watchdog that the previous process of this node left armed");
+            }
+            catch (SocketException failed) when (failed.SocketErrorCode is SocketError.Shutdown or SocketError.NotConnected)
+            {
+                // The other holder's copy of the same connection, or one that was never armed.
+            }
+            catch (SocketException failed)
+            {
+                log.Fail($"the watchdog daemon did not confirm that it is disarmed, and may reset this host: {failed.Message}");
+            }
+            _ = Libc.shutdown(descriptor, SHUT_RDWR);
+        }
+        Forget();
+        return !wasKept || descriptors.Count > 0;
+    }
+
+    void Forget()
+    {
+        Try(keeper.Stop);
+        Try(() => DescriptorStore.Remove(name));
+    }
+
+    void Try(Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception failed) when (failed is IOException or SocketException or UnauthorizedAccessException)
+        {
+            log.Warn($"the watchdog connection may not survive a crash of this node, which then resets the host: {failed.Message}");
+        }
+    }
+}
