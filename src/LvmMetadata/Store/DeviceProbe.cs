@@ -5,6 +5,11 @@ namespace OvirtSpm.LvmMetadata.Store;
 /// <summary>Tells what a device already carries, so that nothing is overwritten unasked.</summary>
 public static class DeviceProbe
 {
+    private const long MiB = 1 << 20, DomainAreaBytes = 128 * MiB, FirstAreaAt = 4096, LargestExtentBytes = 1024 * MiB;
+
+    /// <summary>0x12212010, with which each sector of a sanlock lockspace begins.</summary>
+    private static ReadOnlySpan<byte> HostIdMagic => [0x10, 0x20, 0x21, 0x12];
+
     /// <returns>Empty when nothing known was found.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<IReadOnlyList<FoundSignature>> ProbeAsync(IPvArea pv)
@@ -14,7 +19,44 @@ public static class DeviceProbe
         var tail = DiskMemory.Allocate((int)Math.Min(MagicSignature.TailBytes, size));
         await pv.ReadAsync(0, head);
         await pv.ReadAsync(size - tail.Length, tail);
-        return Find(head.Span, tail.Span, size);
+        var remains = await FindDomainRemainsAsync(pv);
+        return [.. Find(head.Span, tail.Span, size), .. remains];
+    }
+
+    /// <summary>What is left of a storage domain whose start was overwritten: the second metadata area and the host id leases.</summary>
+    /// <exception cref="IOException">The device failed.</exception>
+    public static async ValueTask<IReadOnlyList<FoundSignature>> FindDomainRemainsAsync(IPvArea pv)
+    {
+        List<FoundSignature> found = [];
+        var block = DiskMemory.Allocate(8192);
+        async ValueTask<bool> TryReadAsync(long at)
+        {
+            var isInside = at > 0 && at <= pv.SizeBytes - block.Length;
+            await (isInside ? pv.ReadAsync(at, block) : ValueTask.CompletedTask);
+            return isInside;
+        }
+
+        var second = (pv.SizeBytes - DomainAreaBytes) / MiB * MiB;
+        if (await TryReadAsync(second) && block.Span[4..].StartsWith(MdaHeader.Magic))
+        {
+            found.Add(new FoundSignature("second LVM2 metadata area", second + 4, MdaHeader.Magic.Length));
+        }
+        // An earlier release's 'domain remove' zeroes exactly the label and the headers, and leaves the texts and the leases.
+        else if (await TryReadAsync(FirstAreaAt) && !block.Span[..MdaHeader.Bytes].ContainsAnyExcept((byte)0)
+            && block.Span.IndexOf("\nid = \""u8) > 0)
+        {
+            return found;
+        }
+        // The lockspace follows the first volume, which has 128 MiB or one larger extent.
+        for (var first = DomainAreaBytes; first <= LargestExtentBytes; first *= 2)
+        {
+            var lockspace = DomainAreaBytes + MiB + first;
+            if (await TryReadAsync(lockspace) && block.Span.StartsWith(HostIdMagic))
+            {
+                found.Add(new FoundSignature("leases of a storage domain", lockspace, HostIdMagic.Length));
+            }
+        }
+        return found;
     }
 
     internal static IReadOnlyList<FoundSignature> Find(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail, long size)

@@ -18,7 +18,7 @@ public static class LostHeaders
         for (var i = 0; i < Math.Min(copies.Count, text.Places.Count); i++)
         {
             var at = new TextLocation(text.Places[i], text.SizeBytes, text.Checksum, 0);
-            if (await IsWholeAsync(copies[i], at, text.Version, group))
+            if (await ReadAsync(copies[i], at, text.Version, group) is not null)
             {
                 whole.Add((copies[i], at));
             }
@@ -46,14 +46,26 @@ public static class LostHeaders
         return null;
     }
 
-    private static async ValueTask<bool> IsWholeAsync(MetadataCopy copy, TextLocation at, MetadataVersion version, LvmUuid group)
+    /// <summary>Reads such a text without writing anything.</summary>
+    /// <returns>Null if no area has all of it.</returns>
+    public static async ValueTask<VolumeGroup?> FindAsync(IReadOnlyList<IPvArea> pvs, VolumeGroupRead read, NamedText text, LvmUuid group)
+    {
+        VolumeGroup? found = null;
+        foreach (var (copy, place) in MetadataCopy.From(pvs, read).Zip(text.Places))
+        {
+            found ??= await ReadAsync(copy, new TextLocation(place, text.SizeBytes, text.Checksum, 0), text.Version, group);
+        }
+        return found;
+    }
+
+    private static async ValueTask<VolumeGroup?> ReadAsync(MetadataCopy copy, TextLocation at, MetadataVersion version, LvmUuid group)
     {
         if (at.OffsetBytes < copy.Ring.FirstBytes || at.SizeBytes <= 0 || at.OffsetBytes > copy.Ring.LastBytes - at.SizeBytes || at.SizeBytes > copy.Ring.MaxTextBytes)
         {
-            return false;
+            return null;
         }
         var bytes = await CopyReader.ReadTextAsync(copy.Pv, copy.Area, at);
         return LvmCrc.Compute(bytes.Span) == at.Crc && VolumeGroup.TryParse(bytes, out var found) is null
-            && found!.Uuid == group && found.Version == version && found.HasTripwire;
+            && found!.Uuid == group && found.Version == version && found.HasTripwire ? found : null;
     }
 }

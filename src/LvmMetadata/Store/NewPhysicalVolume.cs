@@ -53,7 +53,7 @@ public sealed class NewPhysicalVolume
         var areas = ImmutableArray.Create(layout.First, layout.Second!.Value);
         var left = await LeftBehindAsync(pv, group, areas);
         var found = await DeviceProbe.ProbeAsync(pv);
-        if (!wipe && found.Any(signature => left is null || !IsOurs(signature, layout.First)))
+        if (!wipe && found.Any(signature => left is null || !areas.Any(area => IsOurs(signature, area))))
         {
             return (null, $"it is not empty: {string.Join(", ", found)}");
         }
@@ -166,8 +166,8 @@ public sealed class NewPhysicalVolume
         return note.Pv;
     }
 
-    private static bool IsOurs(FoundSignature signature, DiskArea first) =>
-        signature.OffsetBytes == PvLabel.SectorBytes || signature.OffsetBytes > first.OffsetBytes && signature.OffsetBytes < first.OffsetBytes + MdaHeader.Bytes;
+    private static bool IsOurs(FoundSignature signature, DiskArea area) => signature.OffsetBytes == PvLabel.SectorBytes
+        || signature.OffsetBytes > area.OffsetBytes && signature.OffsetBytes < area.OffsetBytes + MdaHeader.Bytes;
 
     private static async ValueTask<(LvmUuid Group, LvmUuid Pv)?> ReadNoteAsync(IPvArea pv, DiskArea first)
     {

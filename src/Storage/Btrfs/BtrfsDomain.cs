@@ -89,6 +89,7 @@ static class BtrfsDomain
     static async Task<string> MakeFileSystemAsync(string path, string device, bool wipe)
     {
         DeviceOpening.RefuseUsed(device);
+        await (wipe ? Task.CompletedTask : SharedDomainRemains.RefuseAsync(device));
         Directory.CreateDirectory(path);
         if (Directory.EnumerateFileSystemEntries(path).Any())
         {

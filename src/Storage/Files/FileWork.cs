@@ -124,6 +124,9 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
     }
 
+    protected override async Task<string?> TruncationAsync(VolumeInfo volume) =>
+        term.Volumes.File(volume.Uuid) is { } file ? await ShareCheck.TruncationAsync(term.Domain.Storage, file) : null;
+
     public override Task RefuseCoveredAsync(VolumeInfo volume) =>
         term.Volumes.File(volume.Uuid) is { } file ? ForeignOverlay.RefuseAsync(term.Domain.Storage, file) : Task.CompletedTask;
 

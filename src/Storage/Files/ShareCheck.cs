@@ -55,10 +55,26 @@ static class ShareCheck
     {
         if (volume.Slot is not { Format: VolumeFormat.Cow } || volume.Has(VolumeProblemKind.NoFile))
         {
-            return null;
+            return await TruncationAsync(storage, file);
         }
         using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
         return open.Data.SizeBytes == 0 ? "its file is empty"
-            : await VolumeHeader.FaultAsync(new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume.Parent != Guid.Empty);
+            : await VolumeHeader.FaultAsync(new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume.Parent != Guid.Empty)
+                ?? await TruncationAsync(storage, file);
+    }
+
+    public static async Task<string?> TruncationAsync(FileStorage storage, FileVolume file)
+    {
+        if (file.Info.Slot is null || file.Info.Has(VolumeProblemKind.NoFile))
+        {
+            return null;
+        }
+        using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
+        var size = open.Data.SizeBytes;
+        var fault = size == 0 ? "its file is empty" : await VolumeHeader.TruncationAsync(
+            new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, size)], 0, 0)), file.Info.Slot);
+        // A guest may have grown the file meanwhile.
+        using var again = fault is null ? null : storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
+        return again?.Data.SizeBytes == size ? fault : null;
     }
 }

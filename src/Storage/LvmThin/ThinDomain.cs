@@ -206,6 +206,7 @@ static class ThinDomain
         {
             throw Refusal.Conflict($"{device} already contains data: {string.Join(", ", found)}. --wipe overwrites it.");
         }
+        await (wipe ? Task.CompletedTask : SharedDomainRemains.RefuseAsync(device));
         if (found.Count > 0)
         {
             await HostTool.RunAsync("util-linux", "wipefs", "-q", "-a", device);

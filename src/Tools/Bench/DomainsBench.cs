@@ -96,7 +96,7 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
             await slots.WriteAsync(slot, volume.Uuid, volume.Slot(domain.Uuid, now));
         }
         var filled = draft.Build(domain.Group.Seqno + 1, domain.Group.Epoch ?? 0, now, "bench", "bench");
-        await OfflineRestore.RunAsync(domain.Lun, CommandPorts.Offline(), filled, wait: false, stop);
+        await OfflineRestore.RunAsync(domain.Lun, CommandPorts.Offline(), filled, acceptsLoss: false, wait: false, stop);
         return path;
     }
 }

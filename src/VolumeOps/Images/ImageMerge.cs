@@ -20,6 +20,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
     {
         var (below, child) = Check(work, top);
         using var locked = Lock(top, below, child);
+        await work.RefuseTruncatedAsync([top, below]);
         JournalRecord.Begun? operation = null;
         try
         {

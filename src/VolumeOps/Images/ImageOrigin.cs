@@ -111,6 +111,7 @@ abstract record ImageOrigin
         };
         try
         {
+            await work.RefuseTruncatedAsync((this as CopyOf)?.Chain ?? []);
             return new Kept(locked, writable.Length > 0 ? await work.HoldAsync(writable) : null);
         }
         catch

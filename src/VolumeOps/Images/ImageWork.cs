@@ -45,6 +45,21 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <exception cref="Refusal">Another program has put an overlay on it, which has the newer data.</exception>
     public virtual Task RefuseCoveredAsync(VolumeInfo volume) => Task.CompletedTask;
 
+    /// <summary>Before data is copied: the copy of a truncated image would look intact.</summary>
+    public async Task RefuseTruncatedAsync(IEnumerable<VolumeInfo> volumes)
+    {
+        foreach (var volume in volumes)
+        {
+            if (await TruncationAsync(volume) is { } fault)
+            {
+                throw Refusal.Damaged($"volume {volume.Name} cannot be read: {fault}.");
+            }
+        }
+    }
+
+    /// <inheritdoc cref="VolumeHeader.TruncationAsync"/>
+    protected abstract Task<string?> TruncationAsync(VolumeInfo volume);
+
     /// <summary>The size of a raw volume's disk by its storage; null where QEMU cannot change it.</summary>
     public virtual Task<long?> RawCapacityAsync(VolumeInfo volume) => Task.FromResult<long?>(null);
     /// <exception cref="Refusal">Over-commit does not allow that it may need so much.</exception>

@@ -46,6 +46,27 @@ static class VolumeHeader
         }
     }
 
+    /// <summary>QEMU reads what lies beyond the end of a volume as zeros, without an error.</summary>
+    /// <returns>Null unless the image ends beyond its volume. For one that is being written, the size may merely be outdated.</returns>
+    public static async ValueTask<string?> TruncationAsync(IImageArea image, VolumeSlot? slot)
+    {
+        const string Advice = "Restore the disk from a backup or, on a LUN, restore metadata that has all of its extents";
+        try
+        {
+            if (slot?.Format == VolumeFormat.Cow)
+            {
+                await Qcow2End.FindAsync(image);
+            }
+            // oVirt's ISO images and OVF stores are shorter than their recorded capacity.
+            return slot is { Format: VolumeFormat.Raw, DiskType: "DATA" } && CowSizes.RoundCapacity(image.SizeBytes) < slot.CapacityBytes
+                ? $"its image ends beyond the volume: it has {image.SizeBytes} of {slot.CapacityBytes} bytes. {Advice}" : null;
+        }
+        catch (Qcow2Refused refused)
+        {
+            return refused.Fault == Qcow2Fault.Truncated ? $"its image ends beyond the volume: {refused.Message}. {Advice}" : null;
+        }
+    }
+
     const string Origin =
         "The header was written by a guest, or by the pool that the volume came from. Nothing is opened: " +
         "restore the volume from a backup, or delete it";

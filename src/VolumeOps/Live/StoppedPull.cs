@@ -11,6 +11,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
     {
         var (upper, lower) = SnapshotList.Find(work.Chain(work.Find(asked.Volume)), asked.Snapshot);
         using var locked = work.Locks.Take([upper.Uuid, lower.Uuid]);
+        await work.RefuseTruncatedAsync([upper, lower]);
         await using var hold = await work.HoldAsync([upper, lower]);
         upper = ImageWork.Expect(work.Find(upper.Name), asked.ExpectedGeneration);
         if (upper.Parent != lower.Uuid || work.ChildrenOf(upper).Count > 0 || upper.Slot?.Role == VolumeRole.Shared || work.IsInUse(upper))

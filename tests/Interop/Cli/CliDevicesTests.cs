@@ -210,6 +210,8 @@ public sealed class CliDevicesTests
         Assert.Contains("LVM2 physical volume", refused.Error, StringComparison.Ordinal);
         Assert.Equal(before, other.Fingerprint());
         other.Write(0, new byte[8192]);
+        (await CliSpm.RunAsync("domain", "add-device", "--lun", lun.Path, other.Path)).Refused("second LVM2 metadata area");
+        other.Write(2 * CliLun.Gib - 128 * CliLun.Mib, new byte[512]);
         (await CliSpm.RunAsync("domain", "add-device", "--lun", lun.Path, other.Path)).Succeeded();
         (await CliSpm.RunAsync("domain", "remove", "--lun", lun.Path, "--yes")).Succeeded();
         (await CliSpm.RunAsync("domain", "create", "--lun", other.Path, "--io-timeout", "1", "--watchdog-timeout", "0")).Refused("at least");

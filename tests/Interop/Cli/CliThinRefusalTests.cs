@@ -27,6 +27,17 @@ public sealed class CliThinRefusalTests : IDisposable
     }
 
     [Fact]
+    public async Task The_leases_of_a_shared_domain_keep_a_device_from_counting_as_empty()
+    {
+        using (var device = File.OpenHandle(second.Device, FileMode.Open, FileAccess.Write))
+        {
+            RandomAccess.Write(device, [0x10, 0x20, 0x21, 0x12], 257 << 20);
+        }
+        (await RunAsync($"domain create --kind thin --domain vg:new --device {second.Device}")).Refused("leases");
+        (await RunAsync($"domain create --kind btrfs --domain {folder}/new --device {second.Device}")).Refused("leases");
+    }
+
+    [Fact]
     public async Task A_group_that_this_host_may_not_change_is_not_adopted()
     {
         first.MustRun("vgcreate", "data", first.Device);

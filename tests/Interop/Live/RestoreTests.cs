@@ -35,6 +35,26 @@ public sealed class RestoreTests
         await IoAsync(db.Volume, "read -P 1 0 1M");
     }
 
+    [Fact]
+    [Trait("suite", "guests")]
+    public async Task A_truncated_file_is_neither_activated_nor_backed_up_until_it_is_restored()
+    {
+        await using var pool = await LivePool.StartAsync("file", 1, ioTimeout: 3, "db", "raw");
+        foreach (var (disk, format) in new[] { ("db", "qcow2"), ("raw", "raw") })
+        {
+            var (file, to) = ((await pool.Host.Client.ActivateAsync(disk, readOnly: false)).Socket, pool.Cluster.Run.At($"of-{disk}"));
+            await NbdTool.RunAsync("qemu-io", "-f", format, "-c", "write -P 1 0 2M", file);
+            await pool.Host.Client.DeactivateAsync(disk);
+            await pool.SpmAsync($"volume backup {disk} --auto --to {to}");
+            await NbdTool.RunAsync("truncate", "-s", "1M", file);
+            await pool.RefusedAsync($"volume activate {disk}", disk == "raw" ? "truncated" : "ends beyond the volume");
+            await pool.RefusedAsync($"volume backup {disk} --auto --to {to}", "ends beyond the volume");
+            await pool.SpmAsync($"volume restore {to} --in-place");
+            file = (await pool.Host.Client.ActivateAsync(disk, readOnly: false)).Socket;
+            await NbdTool.RunAsync("qemu-io", "-f", format, "-c", "read -P 1 0 2M", file);
+        }
+    }
+
     [Theory]
     [Trait("suite", "guests")]
     [InlineData("block", "cow")]

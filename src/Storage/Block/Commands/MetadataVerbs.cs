@@ -65,11 +65,12 @@ static class MetadataVerbs
         var from = new Option<string>("--file") { Description = "a file written by 'spm metadata dump' or vgcfgbackup", Required = true };
         var yes = new Option<bool>("--yes")
         {
-            Description = "required, because volumes created since then are lost, and deleted ones reappear with different content",
+            Description = "required, because later changes are undone, and deleted volumes reappear with different content",
         };
+        var lossy = new Option<bool>("--accept-data-loss") { Description = "also if disks have grown or were created since then" };
         var wait = CommonOptions.WaitForDead();
         var command = new Command("restore", "Restore a domain's metadata from a saved text. "
-            + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, wait, sectorSize };
+            + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, lossy, wait, sectorSize };
         command.SetAction(async (parsed, stop) =>
         {
             DomainAddress.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
@@ -81,8 +82,10 @@ static class MetadataVerbs
                     + "restored, and every later change would be lost. Use --yes to proceed.");
             }
             using var device = LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize));
-            var group = await OfflineRestore.RunAsync(device, CommandPorts.Offline(), kept, parsed.GetValue(wait), stop);
-            Console.Out.WriteLine($"restored seqno {kept.Seqno} of {group.Name} as epoch {group.Epoch}, seqno {group.Seqno}: {group.LogicalVolumes.Length} volumes. Run 'spm domain check' to see whether the volumes' records match.");
+            var group = await OfflineRestore.RunAsync(
+                device, CommandPorts.Offline(), kept, parsed.GetValue(lossy), parsed.GetValue(wait), stop);
+            Console.Out.WriteLine($"restored the metadata of {group.Name} as epoch {group.Epoch}, seqno {group.Seqno}: "
+                + $"{group.LogicalVolumes.Length} volumes. Run 'spm domain check' to see whether the volumes' records match.");
         });
         return command;
     }

@@ -73,8 +73,18 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     /// <exception cref="IOException">The storage failed.</exception>
     public async ValueTask<string?> HeaderFaultAsync(VolumeInfo volume) =>
         volume.Tags.IsUsable && Group.Find(volume.Name) is { IsLinear: true, Segments.Length: > 0 } lv && Domain.Devices.Missing(Group, lv) is null
-            ? await VolumeHeader.FaultAsync(Domain.Devices.Table(Group, lv), volume)
+            ? await VolumeHeader.FaultAsync(Domain.Devices.Table(Group, lv), volume) ?? await TruncationAsync(volume)
             : null;
+
+    /// <summary>A guest may have grown the volume since this view was read, so a finding is confirmed against the metadata.</summary>
+    public async ValueTask<string?> TruncationAsync(VolumeInfo volume) =>
+        ImageOf(volume) is { } image && await VolumeHeader.TruncationAsync(image, volume.Slot) is { } fault
+        && (await Domain.Lun.ReadGroupAsync()).Group?.Find(volume.Name)?.SizeBytes == image.SizeBytes ? fault : null;
+
+    /// <returns>Null if this host cannot read all of its extents.</returns>
+    public VolumeImage? ImageOf(VolumeInfo volume) =>
+        Group.Find(volume.Name) is { IsLinear: true } lv && Domain.Devices.Missing(Group, lv) is null
+            ? new VolumeImage(Domain.Devices.Table(Group, lv)) : null;
 
     /// <param name="activeOn">Hosts that have it active, for people.</param>
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>

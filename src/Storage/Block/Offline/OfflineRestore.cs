@@ -13,9 +13,11 @@ static class OfflineRestore
     const string What = "nothing was restored";
 
     /// <param name="kept">The text; its group has to be the one on the LUN.</param>
+    /// <param name="acceptsLoss">Restores it even if disks lose data.</param>
     /// <returns>What is current now.</returns>
     /// <exception cref="Refusal">Somebody is alive, or the text does not fit this LUN.</exception>
-    public static async Task<VolumeGroup> RunAsync(ILun lun, OfflinePorts ports, VolumeGroup kept, bool wait, CancellationToken stop)
+    public static async Task<VolumeGroup> RunAsync(
+        ILun lun, OfflinePorts ports, VolumeGroup kept, bool acceptsLoss, bool wait, CancellationToken stop)
     {
         var read = await lun.ReadGroupAsync();
         if (read.Group is { } found && found.Uuid != kept.Uuid)
@@ -36,8 +38,9 @@ static class OfflineRestore
         return await spm.LeadAsync<VolumeGroup>(wait, async fence =>
         {
             await use.RefuseNewcomersAsync(What, spm.Membership.Identity.HostId);
+            var text = await ChooseAsync(domain, kept, acceptsLoss, ports);
             using var entry = fence.Enter();
-            return await MetadataStore.RestoreAsync([lun.Metadata], kept, fence, ports.WallClock, spm.Membership.Identity.Name, othersElsewhere: true) switch
+            return await MetadataStore.RestoreAsync([lun.Metadata], text, fence, ports.WallClock, spm.Membership.Identity.Name, othersElsewhere: true) switch
             {
                 TakeOverOutcome.TakenOver taken => new Led<VolumeGroup>.Done(taken.Group),
                 TakeOverOutcome.EpochNotAbove not => new Led<VolumeGroup>.EpochNotAbove(not.EpochOnDisk),
@@ -47,5 +50,35 @@ static class OfflineRestore
                 var other => throw Refusal.Conflict($"{lun.Path}: {What}: {other}."),
             };
         }, stop);
+    }
+
+    /// <summary>Under the SPM lease, so that no volume grows between the comparison and the commit.</summary>
+    static async Task<VolumeGroup> ChooseAsync(PoolDomain domain, VolumeGroup kept, bool acceptsLoss, OfflinePorts ports)
+    {
+        var read = await domain.Lun.ReadGroupAsync();
+        var newest = read.Group ?? await RestoreLosses.FindInJournalAsync(domain, read);
+        // The journal does not record what stock lvm2 or an earlier restore has changed, so the images and slots must agree with it.
+        if (read.Group is null && newest is not null
+            && (newest.Version < kept.Version || await RestoreLosses.FindAsync(domain, newest, null) is not []))
+        {
+            newest = null;
+        }
+        if (await RestoreLosses.FindAsync(domain, kept, newest) is not [_, ..] losses)
+        {
+            return kept;
+        }
+        var named = string.Join("; ", losses);
+        if (acceptsLoss)
+        {
+            ports.Say($"warning: these disks lose data: {named}");
+            return kept;
+        }
+        if (read.Group is null && newest is not null && domain.MovedSince(newest) is null)
+        {
+            ports.Say($"the file is outdated: {named}. Restoring {newest.Version} instead, which the journal locates on the LUN");
+            return newest;
+        }
+        throw Refusal.Conflict($"{domain.Path}: {What}, because disks would lose data: {named}. "
+            + $"Use a newer file, or {(read.Group is null ? "" : "export these disks and ")}add --accept-data-loss.");
     }
 }

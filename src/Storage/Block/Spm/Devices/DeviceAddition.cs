@@ -36,7 +36,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         {
             throw Refusal.Conflict(
                 $"{device.Path}: {problem}. Nothing was written. Specify another device or, if its data is not needed, erase it first " +
-                "(wipefs -a; pvremove for a member of a volume group).");
+                "(wipefs -a; pvremove for a member of a volume group; blkdiscard --zeroout for what these leave).");
         }
         // R8: before the first byte, so that whoever waits for writes waits for these, too.
         term.Domain.Lun.Others.Join(made.Uuid, device);

@@ -15,6 +15,8 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
 
     public override VolumeInfo? Find(Guid volume) => term.Volumes.Find(volume);
 
+    protected override async Task<string?> TruncationAsync(VolumeInfo volume) => await term.Volumes.View().TruncationAsync(volume);
+
     public override Task RefreshAsync(VolumeInfo volume) => volume.Tags.Slot is { } slot ? term.Volumes.RefreshSlotAsync(slot) : Task.CompletedTask;
 
     /// <summary>R10, R13: entries of ours in the activation map first, then every other map: of this work and an activation that begins at

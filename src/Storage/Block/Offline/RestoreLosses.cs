@@ -1,0 +1,86 @@
+using OvirtSpm.Formats.Qcow2;
+
+namespace OvirtSpm.Storage.Block.Offline;
+
+/// <summary>Finds the disks that would lose data if older metadata became current. Only reads.</summary>
+static class RestoreLosses
+{
+    /// <param name="newest">The newest metadata that survives on the LUN; null if none does.</param>
+    /// <returns>One clause per volume.</returns>
+    public static async Task<List<string>> FindAsync(PoolDomain domain, VolumeGroup dump, VolumeGroup? newest)
+    {
+        List<string> losses = [];
+        await domain.Lun.Others.LookAsync(newest ?? dump);
+        var view = await DomainView.ReadAsync(domain, newest ?? dump);
+        foreach (var volume in view.Volumes.Where(volume => volume.Tags is { Initializing: false, Removal: RemovalMark.None }))
+        {
+            if (await (newest is null ? WithoutMetadataAsync(view, volume) : CompareAsync(view, volume, dump)) is { } loss)
+            {
+                losses.Add($"{Named(volume.Alias, volume.Name)} {loss}");
+            }
+        }
+        if (newest is null)
+        {
+            // The slots outlive the metadata, and show the volumes that it lacks.
+            var known = view.Volumes.Where(volume => !volume.Has(VolumeProblemKind.SlotOfAnother)).Select(volume => volume.Tags.Slot ?? 0);
+            var others = Enumerable.Range(SlotGeometry.FirstSlot, SlotGeometry.MaximumVolumes).Except(known);
+            losses.AddRange((await new SlotStore(domain.Slots, domain.Uuid).ReadAsync(others)).Values.Where(one => one.Slot is not null)
+                .Select(one => $"{Named(one.Slot!.Alias, one.Record?.Volume.ToString() ?? $"slot {one.Number}")} is not in the file"));
+        }
+        return losses;
+    }
+
+    /// <summary>The journal records where each commit wrote its text, which survives the loss of the headers.</summary>
+    public static async Task<VolumeGroup?> FindInJournalAsync(PoolDomain domain, VolumeGroupRead read)
+    {
+        // Only the last commit: an older text could hide acknowledged changes.
+        if ((await domain.Journal.ReadAsync(null)).Commits.LastOrDefault() is not { Commit: { } commit } block)
+        {
+            return null;
+        }
+        var text = new NamedText(
+            new(block.Position.Epoch, commit.Seqno), commit.SizeBytes, commit.Checksum, [commit.FirstPlace, commit.SecondPlace]);
+        return await LostHeaders.FindAsync([domain.Lun.Metadata], read, text, domain.Group.Uuid);
+    }
+
+    static string Named(string? alias, string id) => alias is null ? id : $"'{alias}' ({id})";
+
+    static async Task<string?> WithoutMetadataAsync(DomainView dump, VolumeInfo volume) => dump.ImageOf(volume) is not { } image
+        ? "cannot be checked from this host"
+        : await VolumeHeader.TruncationAsync(image, volume.Slot) is not null ? "has grown since" : null;
+
+    static async Task<string?> CompareAsync(DomainView now, VolumeInfo volume, VolumeGroup dump)
+    {
+        var (current, former) = (now.Group.Find(volume.Name)!, dump.Find(volume.Name));
+        var keptBytes = former is null ? 0 : !current.IsLinear || !former.IsLinear ? former.SizeBytes
+            : Extents(now.Group, current).Zip(Extents(dump, former)).TakeWhile(pair => pair.First == pair.Second).Count()
+                * dump.ExtentSizeBytes;
+        return keptBytes >= current.SizeBytes || keptBytes >= await UsedBytesAsync(now, volume, mayVanish: former is null) ? null
+            : former is null ? "is not in the file" : "has grown or moved since";
+    }
+
+    static IEnumerable<(LvmUuid Device, long Extent)> Extents(VolumeGroup metadata, LogicalVolume volume) =>
+        from segment in volume.Segments
+        from index in Enumerable.Range(0, (int)segment.ExtentCount)
+        select (metadata.PhysicalVolumes[segment.Areas[0].PvIndex].Uuid, segment.Areas[0].StartExtent + index);
+
+    /// <param name="mayVanish">A disk that was never written counts as 0.</param>
+    static async Task<long> UsedBytesAsync(DomainView view, VolumeInfo volume, bool mayVanish)
+    {
+        if (volume.Slot is not { Format: VolumeFormat.Cow } slot || view.ImageOf(volume) is not { } area)
+        {
+            return volume.AllocatedBytes;
+        }
+        try
+        {
+            var image = await Qcow2Image.OpenAsync(area);
+            var isEmpty = mayVanish && !slot.HasParent && image.Header.Snapshots == 0
+                && await Qcow2Map.ReadAsync(image).AllAsync(extent => extent.Kind == MapKind.Unallocated);
+            return isEmpty ? 0 : (await Qcow2End.FindAsync(area)).EndOffset;
+        }
+        catch (Qcow2Refused)
+        {
+            return volume.AllocatedBytes;
+        }
+    }
+}
