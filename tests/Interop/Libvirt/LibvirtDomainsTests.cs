@@ -32,7 +32,15 @@ public sealed class LibvirtDomainsTests
         await pool.ActiveOnlyOnAsync(b);
         await b.WatchesAsync();
 
+        // A lost disk whose domain is closed returns in the other one, and its guest's definition follows.
+        await File.WriteAllTextAsync($"{pool.Folder}/cold.xml",
+            "<domain type='qemu'><name>cold</name><memory unit='MiB'>32</memory><os><type machine='pc'>hvm</type></os></domain>");
+        await a.DoAsync($"""
+            spm volume create cold --size 8M --domain main; virsh define {pool.Folder}/cold.xml; spm guest attach cold cold
+            spm volume backup cold --to {pool.Folder}/backups; spm volume delete cold
+            """);
         await a.DoAsync("spm domain drain main");
+        await a.DoAsync($"spm volume restore {pool.Folder}/backups; virsh start cold; virsh destroy cold");
         await pool.WritesOnAsync(b);
         Assert.Empty(await a.GetAsync<VolumeReply[]>("volumes"));
         Assert.Equal(writes, await pool.WritesInAsync("db@one"));
