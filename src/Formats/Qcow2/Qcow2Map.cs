@@ -11,6 +11,20 @@ public static class Qcow2Map
     /// <exception cref="Qcow2Refused"/>
     public static IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { });
 
+    /// <summary>Whether an area holds an intact image that nothing was written to.</summary>
+    public static async Task<bool> IsBlankAsync(IImageArea area)
+    {
+        try
+        {
+            var image = await Qcow2Image.OpenAsync(area);
+            return image.Header.Snapshots == 0 && await ReadByTableAsync(image).AllAsync(extent => extent.Kind == MapKind.Unallocated);
+        }
+        catch (Qcow2Refused)
+        {
+            return false;
+        }
+    }
+
     /// <summary>For a file that is still arriving: the extents of each L2 table are returned before the next table is read.</summary>
     public static IAsyncEnumerable<MapExtent> ReadByTableAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { }, byTable: true);
 

@@ -291,7 +291,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         list.Remove(attachment);
         if (attachment.Link is { } link && top?.Slot is not null && !others.Exists(other => other.Link == link))
         {
-            host.Links.Unlink(link, top);
+            host.Links.Unlink(link);
         }
         PruneLinks();
         if (!attachment.IsLibvirt && !list.All.Exists(other => other.Guest == attachment.Guest))

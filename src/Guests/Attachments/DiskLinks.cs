@@ -5,18 +5,25 @@ namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>The directory in which each disk has one path for its whole life.</summary>
 /// <remarks><code>
-/// NAME.DISK-UUID   attached: a link to a volume of the disk; otherwise a <see cref="Placeholder"/>
+/// NAME.DISK-UUID   attached: a link to a volume of the disk; otherwise to the <see cref="Placeholder"/>
 /// VOLUME-UUID      a link to an active volume, which is where the qcow2 header of its child leads
 /// </code></remarks>
 /// <param name="folder">As guests' configurations name it.</param>
-/// <param name="store">
-/// Where it really is. libvirt puts external snapshots beside a disk, and in <c>/run</c> a reboot would lose them.
-/// </param>
+/// <param name="store">Where it really is: it may hold files of users, which a reboot would lose in <c>/run</c>.</param>
 sealed partial class DiskLinks(string folder, string store)
 {
+    const string Draft = ".draft";
+
     readonly Lock gate = new();
+    bool isStopping;
 
     public string Folder => folder;
+
+    /// <summary>G6: the directory is immutable while the node runs, so that libvirt can neither create nor delete files there.</summary>
+    public bool Seals { get; init; }
+
+    /// <summary>What the last <see cref="Inspect"/> has found.</summary>
+    public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
     public static string NameOf(Guid disk, VolumeInfo volume) =>
         $"{Unsafe().Replace(string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(64)), "_")}.{disk}";
@@ -40,54 +47,119 @@ sealed partial class DiskLinks(string folder, string store)
     public DiskLayer Expose(DiskLayer layer) => layer.IsSocket ? layer : layer with { Path = Link($"{layer.Volume}", layer.Path) };
 
     /// <returns>The link's path.</returns>
-    public string Link(string name, string target) => Replace(name, draft => File.CreateSymbolicLink(draft, target));
-
-    /// <summary>Puts a placeholder in the place of a link.</summary>
-    public void Unlink(string name, VolumeInfo volume) => Replace(name, draft => Placeholder.Write(draft, volume.Slot!));
-
-    /// <summary>Creates or renews a placeholder, unless the disk is attached.</summary>
-    public void Offer(string name, VolumeInfo volume)
+    public string Link(string name, string target)
     {
         lock (gate)
         {
-            if (new FileInfo(PathOf(name)) is { LinkTarget: null } file && !Placeholder.Matches(file, volume.Slot!))
+            var (path, draft) = (PathOf(name), PathOf(Draft));
+            Create();
+            if (IsForeign(path))
             {
-                Unlink(name, volume);
+                throw Refusal.Conflict($"{path} was not created by this node, and may hold data. {MoveAdvice}.");
+            }
+            Unsealed(() =>
+            {
+                Placeholder.Create(store);
+                File.Delete(draft);
+                File.CreateSymbolicLink(draft, target);
+                if (Native.rename(draft, path) != 0)
+                {
+                    throw new IOException($"{path} cannot be replaced.");
+                }
+            });
+            return path;
+        }
+    }
+
+    public string MoveAdvice => $"To move it elsewhere, run 'chattr -i {store}' directly before 'mv'";
+
+    /// <summary>Points a disk's path to the placeholder.</summary>
+    public void Unlink(string name)
+    {
+        if (!IsForeign(PathOf(name)))
+        {
+            Link(name, Placeholder.Name);
+        }
+    }
+
+    /// <summary>Creates a disk's path, unless it exists.</summary>
+    public void Offer(string name)
+    {
+        lock (gate)
+        {
+            if (new FileInfo(PathOf(name)).LinkTarget is null)
+            {
+                Link(name, Placeholder.Name);
             }
         }
     }
 
-    /// <summary>Removes the links and placeholders that are not wanted. Other files are never touched.</summary>
-    /// <param name="isWanted">Given the name, its UUID, and whether it is a link.</param>
+    /// <summary>Removes the links that are not wanted. Files are never touched.</summary>
+    /// <param name="isWanted">Given the name, its UUID, and whether it leads to a volume.</param>
     public void Prune(Func<string, Guid, bool, bool> isWanted)
     {
         lock (gate)
         {
-            foreach (var file in Directory.Exists(store) ? new DirectoryInfo(store).GetFiles() : [])
+            foreach (var entry in Entries())
             {
-                if (Parse(file.Name) is var (id, _) && !isWanted(file.Name, id, file.LinkTarget is not null) && IsOurs(file))
+                if (Parse(entry.Name) is var (id, _) && entry.LinkTarget is { } to && !isWanted(entry.Name, id, to != Placeholder.Name))
                 {
-                    file.Delete();
+                    Unsealed(entry.Delete);
                 }
             }
         }
     }
 
-    static bool IsOurs(FileInfo file) => file.LinkTarget is not null || !file.Exists || Placeholder.Is(file);
-
-    string Replace(string name, Action<string> create)
+    /// <summary>Replaces the placeholder files of earlier releases, seals the directory, and reports the files of other programs.</summary>
+    public void Inspect()
     {
         lock (gate)
         {
-            Create();
-            var (path, draft) = (PathOf(name), PathOf(".draft"));
-            if (!IsOurs(new FileInfo(path)))
+            var files = Entries().OfType<FileInfo>().Where(file => file is { LinkTarget: null, Name: not (Draft or Placeholder.Name) })
+                .ToLookup(IsOurs, file => file.Name);
+            files[true].ToList().ForEach(Unlink);
+            List<WarningReply> found = [.. files[false].Order().Select(name => new WarningReply(WarningReply.Bad,
+                $"{PathOf(name)} is a local file, not a disk of the pool: it is neither shared nor backed up. If a guest uses it, "
+                + $"run 'spm guest import GUEST'. {MoveAdvice}"))];
+            if (!Seal() && Directory.Exists(store))
             {
-                throw Refusal.Conflict($"{path} was not created by this node, and may hold data. Move it elsewhere.");
+                found.Add(new WarningReply(WarningReply.Note, $"{store} cannot be made immutable, so libvirt can create local files there. "
+                    + "The node needs CAP_LINUX_IMMUTABLE, and a file system that supports 'chattr +i'"));
             }
-            File.Delete(draft);
-            create(draft);
-            return Native.rename(draft, path) == 0 ? path : throw new IOException($"{path} cannot be replaced.");
+            Warnings = found;
+        }
+    }
+
+    /// <summary>Lets a stopped node's state directory be deleted, and an earlier release use it.</summary>
+    public void Stop()
+    {
+        lock (gate)
+        {
+            isStopping = true;
+            FolderSeal.TrySet(store, isSealed: false);
+        }
+    }
+
+    static bool IsOurs(FileInfo file) =>
+        file.LinkTarget is not null || !file.Exists || Parse(file.Name) is (_, IsDisk: true) && Placeholder.IsUnusedImage(file);
+
+    FileSystemInfo[] Entries() => Directory.Exists(store) ? new DirectoryInfo(store).GetFileSystemInfos() : [];
+
+    bool Seal() => !Seals || isStopping || FolderSeal.TrySet(store, isSealed: true);
+
+    void Unsealed(Action change)
+    {
+        lock (gate)
+        {
+            FolderSeal.TrySet(store, isSealed: false);
+            try
+            {
+                change();
+            }
+            finally
+            {
+                Seal();
+            }
         }
     }
 
@@ -105,7 +177,7 @@ sealed partial class DiskLinks(string folder, string store)
         // QEMU runs as another user.
         foreach (var directory in new[] { store, Path.GetDirectoryName(store)!, Path.GetDirectoryName(folder)! })
         {
-            SocketGroup.LetThrough(directory);
+            Unsealed(() => SocketGroup.LetThrough(directory));
         }
     }
 

@@ -24,6 +24,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         .. disks.List.All.Where(one => one is { IsCovered: true, HasEnded: true }).Select(one => new WarningReply(
             WarningReply.Bad, $"the newest data of {one.User} is in an external snapshot above volume {one.Volume}, not in the pool. "
                 + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'")),
+        .. host.Links.Warnings,
         .. work.Values.Select(one => one.Trouble).OfType<string>().Select(trouble => new WarningReply(WarningReply.Bad, trouble)),
     ];
 
@@ -224,7 +225,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         if (!layer.IsSocket)
         {
             var name = Own(id)?.Link ?? DiskLinks.NameOf(id, top);
-            host.Links.Offer(name, top);
+            host.Links.Offer(name);
             layer = layer with { Path = host.Links.PathOf(name) };
         }
         var state = host.Find(top.Uuid) is null ? null : disks.List.All.Find(one => one.Disk == id && !one.HasEnded)?.State;

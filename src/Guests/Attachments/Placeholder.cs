@@ -1,54 +1,40 @@
 using System.Buffers.Binary;
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>What a disk's path is while the disk is not attached: enough for virt-install to detect its format and size.</summary>
-/// <remarks>
-/// For a thin disk it is a qcow2 header whose backing file does not exist, so a start without the hook fails with that name.
-/// For a raw disk it is empty: a sparse file would accept the guest's writes.
-/// </remarks>
+/// <summary>Where a disk's path leads while the disk is not attached: a socket without a listener.</summary>
+/// <remarks>It exists, as virt-install requires, but no program can open it, and libvirt does not list it as a volume.</remarks>
 static class Placeholder
 {
-    const int NameAt = 512, Bytes = 1024;
-    const uint BackingFormat = 0xE2792ACA;
+    public const string Name = "not-active-on-this-host";
 
-    static ReadOnlySpan<byte> Name => "not-active-on-this-host"u8;
+    const int ClusterBytes = 1 << 16, NameOffset = 512;
 
-    public static void Write(string path, VolumeSlot slot)
+    public static void Create(string folder) => SocketFile.Ensure(Path.Combine(folder, Name));
+
+    /// <summary>Recognizes the placeholder files of earlier releases, unless something was written to them.</summary>
+    /// <remarks>They are empty, or a qcow2 image without clusters whose backing file is <see cref="Name"/>.</remarks>
+    public static bool IsUnusedImage(FileInfo file)
     {
-        using var file = File.Create(path);
-        if (slot.Format == VolumeFormat.Raw)
+        if (file.Length is 0 or > 64 * ClusterBytes)
         {
-            return;
+            return file.Length == 0;
         }
-        using var image = new MemoryStream();
-        new Qcow2Writer(image, slot.CapacityBytes).FinishAsync(CancellationToken.None).GetAwaiter().GetResult();
-        var bytes = image.ToArray();
-        BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(8), NameAt);
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(16), Name.Length);
-        // The first header extension: type, length, text.
-        BinaryPrimitives.WriteUInt32BigEndian(bytes.AsSpan(104), BackingFormat);
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(108), 5);
-        "qcow2"u8.CopyTo(bytes.AsSpan(112));
-        Name.CopyTo(bytes.AsSpan(NameAt));
-        file.SetLength(bytes.Length);
-        foreach (var (number, piece) in bytes.Chunk(Bytes).Index().Where(one => one.Item.AsSpan().ContainsAnyExcept((byte)0)))
+        var bytes = File.ReadAllBytes(file.FullName);
+        if (bytes.Length < ClusterBytes || !bytes.AsSpan(NameOffset).StartsWith("not-active-on-this-host"u8))
         {
-            RandomAccess.Write(file.SafeFileHandle, piece, (long)number * Bytes);
+            return false;
         }
-    }
-
-    public static bool Is(FileInfo file) => file.Length == 0 || SizeOf(file) is not null;
-
-    public static bool Matches(FileInfo file, VolumeSlot slot) =>
-        file.Exists && (slot.Format == VolumeFormat.Raw ? file.Length == 0 : SizeOf(file) == slot.CapacityBytes);
-
-    static long? SizeOf(FileInfo file)
-    {
-        using var handle = File.OpenHandle(file.FullName, share: FileShare.ReadWrite);
-        Span<byte> header = stackalloc byte[Bytes];
-        return RandomAccess.Read(handle, header, 0) == Bytes && header[NameAt..].StartsWith(Name)
-            ? BinaryPrimitives.ReadInt64BigEndian(header[24..]) : null;
+        // A guest's first write appends clusters, long before QEMU writes the tables that point to them.
+        var sizeBytes = BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(24));
+        using var unused = new MemoryStream();
+        if (sizeBytes is > 0 and <= DomainLimits.LargestDiskBytes)
+        {
+            new Qcow2Writer(unused, sizeBytes).FinishAsync(CancellationToken.None).GetAwaiter().GetResult();
+        }
+        return unused.Length == bytes.Length && unused.ToArray().AsSpan(2 * NameOffset).SequenceEqual(bytes.AsSpan(2 * NameOffset));
     }
 }

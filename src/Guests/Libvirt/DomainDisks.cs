@@ -29,6 +29,21 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
            select new PoolDisk(disk, above, names[above..]),
     ];
 
+    /// <summary>The domain's local files that are named like the paths of the pool's disks.</summary>
+    public List<string> ForeignFilesOf(DomainXml domain) =>
+        [.. domain.Disks.SelectMany(disk => disk.Layers).Select(layer => layer.Path).Where(EndsWithUuid).Where(links.IsForeign)];
+
+    /// <exception cref="Refusal">G6: a file has replaced a disk's path, so the guest and the backups would use different data.</exception>
+    public void RefuseShadowing(DomainXml domain, List<string> files, IReadOnlyList<VolumeInfo> all)
+    {
+        var paths = DiskLookup.All(all).Select(disk => links.PathOf(DiskLinks.NameOf(disk.Id, disk.Top)));
+        if (paths.FirstOrDefault(files.Contains) is { } path)
+        {
+            throw Refusal.Conflict($"{path} is a local file that hides the pool's disk of that name. If it has the guest's data, run "
+                + $"'spm guest import {QemuDisk.Word(domain.Name)}'. Otherwise move it away. {links.MoveAdvice}.");
+        }
+    }
+
     /// <summary>It uses the path that lasts, not the element that <c>spm volume activate</c> prints.</summary>
     public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");
 

@@ -104,6 +104,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         element.SetAttributeValue("type", fresh.Attribute("type")!.Value);
         element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "shareable" or "readonly").Remove();
         element.Add(fresh.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "readonly"));
+        element.Element("source")!.Add(old.Element.Descendants("seclabel").DistinctBy(label => (string?)label.Attribute("model")));
         if (element.Element("driver") is not { } driver)
         {
             element.Add(driver = new XElement("driver"));
@@ -138,7 +139,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             // Sockets have no directory in which libvirt could follow the headers.
             return LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
         }
-        host.Links.Offer(name ??= DiskLinks.NameOf(DiskLookup.IdOf(top, all), top), top);
+        host.Links.Offer(name ??= DiskLinks.NameOf(DiskLookup.IdOf(top, all), top));
         var element = LibvirtDisk.Element([layer with { Path = host.Links.PathOf(name) }]);
         element.Element("backingStore")!.Remove();
         return element;

@@ -32,6 +32,10 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
     {
         var domain = DomainXml.Parse(request.Xml ?? "");
         var found = poolDisks.Of(domain);
+        if (request.Operation == "prepare" && poolDisks.ForeignFilesOf(domain) is [_, ..] files)
+        {
+            poolDisks.RefuseShadowing(domain, files, await host.Volumes.ReadAsync());
+        }
         switch (request.Operation)
         {
             case "migrate":
@@ -110,12 +114,10 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
     {
         var all = await host.Volumes.ReadAsync();
         var offered = DiskLookup.All(all).Where(disk => disk.Top.IsUsable && !host.Volumes.Present(disk.Top).IsSocket)
-            .ToDictionary(disk => DiskLinks.NameOf(disk.Id, disk.Top), disk => disk.Top);
+            .Select(disk => DiskLinks.NameOf(disk.Id, disk.Top)).Where(name => !host.Links.IsForeign(host.Links.PathOf(name)));
         host.Links.Create();
-        foreach (var (name, top) in offered)
-        {
-            host.Links.Offer(name, top);
-        }
+        host.Links.Inspect();
+        offered.ToList().ForEach(host.Links.Offer);
         var known = all.SelectMany(volume => new[] { volume.Uuid, volume.Slot?.Image ?? default }).ToHashSet();
         host.Links.Prune((_, id, isLink) => isLink || known.Contains(id));
         return new LibvirtReply(host.Links.Folder);
@@ -148,6 +150,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
     {
         _ = new DeferredStarts(disks, poolDisks).RunAsync(stop);
         Dictionary<string, (Task Check, object? Seen)> checks = [];
+        stop.Register(host.Links.Stop);
         var publishing = Task.CompletedTask;
         for (; !stop.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, stop))
         {
@@ -167,10 +170,16 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
                     : state is { Connected: true } ? (TryAsync(() => FollowDisksAsync(guest, state), TimeSpan.Zero), state.Files)
                     : (TryAsync(() => ReconcileAsync(guest), AskAgain), null);
             });
-            if (publishing.IsCompleted && File.Exists(PoolDefinition))
+            if (publishing.IsCompleted)
             {
-                publishing = TryAsync(PublishAsync, PublishEvery);
+                publishing = TryAsync(File.Exists(PoolDefinition) ? PublishAsync : InspectAsync, PublishEvery);
             }
+        }
+
+        Task InspectAsync()
+        {
+            host.Links.Inspect();
+            return Task.CompletedTask;
         }
 
         async Task TryAsync(Func<Task> step, TimeSpan rest)

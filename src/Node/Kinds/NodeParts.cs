@@ -20,7 +20,10 @@ sealed record NodeParts(
     Func<LeaderRoute> Leader, ILogger Log)
 {
     public DiskLinks Links { get; } =
-        new(SocketPlace.OfDisks(Sockets, Options.State), Path.Combine(Path.GetFullPath(Options.State), "disks"));
+        new(SocketPlace.OfDisks(Sockets, Options.State), Path.Combine(Path.GetFullPath(Options.State), "disks"))
+        {
+            Seals = SocketPlace.IsPackaged(Options.State),
+        };
 
     public static SocketGroup? PrepareSockets(NodeOptions options, string directory)
     {

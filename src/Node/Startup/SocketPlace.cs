@@ -26,8 +26,7 @@ static class SocketPlace
                 + $"{NbdServer.PathBytesMax - NameBytes - 37}: a socket path is limited to {NbdServer.PathBytesMax} bytes, and two UUIDs "
                 + "are appended. Choose a shorter path.");
         }
-        var isPackaged = options.State == NodeOptions.DefaultState || IsAttached(options.State);
-        var usual = Path.Combine(isPackaged ? Default : Path.Combine(options.State, "run"), $"{domain}");
+        var usual = Path.Combine(IsPackaged(options.State) ? Default : Path.Combine(options.State, "run"), $"{domain}");
         return Fits(usual) ? usual : Path.Combine(Default, ShortNameOf(usual));
     }
 
@@ -51,6 +50,9 @@ static class SocketPlace
         return Encoding.UTF8.GetByteCount(usual + ".new") <= NbdServer.PathBytesMax
             ? usual : Path.Combine(Default, $"{ShortNameOf(usual)}.{name}");
     }
+
+    /// <summary>Whether a state directory belongs to one of the host's services, which libvirt's hook uses.</summary>
+    public static bool IsPackaged(string state) => state == NodeOptions.DefaultState || IsAttached(state);
 
     static bool IsAttached(string state) => Path.GetDirectoryName(state) == AttachedStates;
 

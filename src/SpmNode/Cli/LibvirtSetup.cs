@@ -56,7 +56,7 @@ static class LibvirtSetup
                 _ = Native.kill(pid, SIGHUP);
             }
         }
-        await output.WriteLineAsync($"libvirt's storage pool '{pool}' lists the disks in {directory}");
+        await output.WriteLineAsync($"libvirt's storage pool '{pool}' covers the paths of the disks in {directory}");
     }
 
     /// <returns>Nothing on a host without libvirt.</returns>
@@ -70,7 +70,7 @@ static class LibvirtSetup
         [
             HasHook ? Fine("libvirt", $"the hook is {Hook}") : Wrong("libvirt", $"{Hook} is missing or not executable. {Fix}"),
             File.Exists(LibvirtGuests.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
-                : Fine("libvirt", "there is no storage pool for virt-manager; 'spm libvirt setup' defines one"),
+                : Fine("libvirt", "there is no storage pool for the disks' paths; 'spm libvirt setup' defines one"),
         ];
         if (!LibvirtDomain.IsInstalled || ProcessRunner.Find("virsh") is null)
         {

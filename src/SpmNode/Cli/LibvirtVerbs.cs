@@ -19,7 +19,7 @@ static class LibvirtVerbs
 
     static Command Setup()
     {
-        var command = new Command("setup", "Set up this host's libvirt: the storage pool 'spm' for virt-manager, and the hook and "
+        var command = new Command("setup", "Set up this host's libvirt: the storage pool 'spm' for the disks' paths, and the hook and "
             + "AppArmor rules if the package has not installed them.") { url };
         command.SetAction(async parsed =>
         {
