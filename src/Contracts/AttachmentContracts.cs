@@ -29,12 +29,13 @@ public sealed record AttachmentReply(
     string LibvirtType);
 
 /// <summary>One call of libvirt's qemu hook.</summary>
-/// <param name="Operation"><c>migrate</c>, <c>prepare</c> or <c>release</c>; others are ignored.</param>
+/// <param name="Operation"><c>migrate</c>, <c>restore</c>, <c>prepare</c> or <c>release</c>; others are ignored.</param>
 /// <param name="Xml">Of the domain.</param>
 public sealed record LibvirtHookRequest(string Operation, string Xml);
 
 /// <param name="Directory">Where this host has the paths of the disks.</param>
-public sealed record LibvirtReply(string Directory);
+/// <param name="Disks">For <c>restore</c>: disk elements that replace those with the same target in the saved XML.</param>
+public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks = null);
 
 /// <summary>Adds a disk to a libvirt domain, or renews its element.</summary>
 /// <param name="Domain">Name or UUID.</param>

@@ -44,6 +44,10 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         }
     }
 
+    /// <summary>A volume as this node serves it over NBD.</summary>
+    public DiskLayer SocketOf(VolumeInfo volume) => new(
+        volume.Uuid, Path.Combine(sockets, $"{volume.Uuid}.sock"), IsDevice: false, volume.Slot?.Format == VolumeFormat.Raw, false);
+
     /// <summary>It uses the path that lasts, not the element that <c>spm volume activate</c> prints.</summary>
     public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");
 

@@ -59,11 +59,19 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             if ((disk.Names is not [(_, true)] || disk.Xml.IsTerminated) && DomainDisks.TopOf(disk, all) is { } top)
             {
-                var name = disk.Layers.Zip(disk.Names).Where(layer => layer.Second is (_, true)).Select(layer =>
-                    Path.GetFileName(layer.First.Path));
-                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: false, name.FirstOrDefault()), keepsOptions: true));
+                await StoreAsync(stored, Current(disk, top, all));
             }
         }
+    }
+
+    /// <summary>A writable disk's element for its present chain, with the same options and the same data path.</summary>
+    public XElement Current(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
+    {
+        var name = disk.Layers.Zip(disk.Names).Where(layer => layer.Second is (_, true)).Select(layer => layer.First.Path).FirstOrDefault();
+        var fresh = poolDisks.IsLinked(disk) || disk.Layers.First().Type != "network"
+            ? Element(top, all, readOnly: false, Path.GetFileName(name))
+            : LibvirtDisk.Element([.. SnapshotList.ChainOf(top, all).Select(poolDisks.SocketOf)]);
+        return Renewed(disk.Xml, fresh, keepsOptions: true);
     }
 
     /// <summary>Replaces the elements that name a disk by its path in another storage domain.</summary>

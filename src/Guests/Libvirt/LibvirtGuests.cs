@@ -11,7 +11,7 @@ namespace OvirtSpm.Guests.Libvirt;
 /// libvirt locks a domain while its hook runs, so a hook call never waits for libvirt. A start cannot succeed without its call;
 /// every other call may be lost, which the loop repairs by asking libvirt about the domains that have attachments.
 /// </remarks>
-sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks) : ILibvirtGuests
+sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved) : ILibvirtGuests
 {
     /// <summary>Exists after <c>spm libvirt setup</c>.</summary>
     public const string PoolDefinition = $"/etc/libvirt/storage/{DomainDisks.LibvirtPool}.xml";
@@ -45,6 +45,8 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
                 starting[LibvirtAddress.Of(domain.Uuid)] = true;
                 await PrepareAsync(domain, found);
                 break;
+            case "restore" when found.Count > 0 && !IsManagedByHand(domain, found):
+                return new LibvirtReply(host.Links.Folder, await RestoreAsync(domain, found));
             case "release":
                 migrating.TryRemove(domain.Uuid, out _);
                 starting.TryRemove(LibvirtAddress.Of(domain.Uuid), out _);
@@ -196,9 +198,29 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
         }
     }
 
+    bool IsManagedByHand(DomainXml domain, IReadOnlyList<PoolDisk> found) => domain.HasOwnMonitor && !found.Any(poolDisks.IsLinked);
+
+    /// <returns>The saved domain's disk elements, with the chains that the disks have now.</returns>
+    async Task<List<string>> RestoreAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    {
+        disks.RefuseUnready(needsHostId: true);
+        var guest = LibvirtAddress.Of(domain.Uuid);
+        // The node may have missed the stop.
+        if (disks.List.All.FindAll(one => one.Guest == guest && !one.HasEnded) is [_, ..] own && own.TrueForAll(HasExited))
+        {
+            await EndAsync(guest, own);
+        }
+        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
+        var writable = found.Where(disk => !disk.Xml.ReadOnly).Select(disk => (Disk: disk, Top: DomainDisks.TopOf(disk, all)
+            ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
+                + $"state with 'virsh start {QemuDisk.Word(domain.Name)} --force-boot'."))).ToList();
+        await saved.RequireUnchangedAsync(domain, writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared), all);
+        return [.. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}")];
+    }
+
     async Task PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
-        if (domain.HasOwnMonitor && !found.Any(poolDisks.IsLinked))
+        if (IsManagedByHand(domain, found))
         {
             // It is activated, watched and migrated by hand, and only needs protection from an outdated chain.
             var volumes = await host.Volumes.ReadAsync();
@@ -214,6 +236,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
             throw Refusal.Conflict($"{string.Join(" and ", twice.Select(disk => disk.Xml.Target))} of domain '{domain.Name}' are the same "
                 + "disk. Remove one of them with 'virsh detach-disk'.");
         }
+        saved.Begin(domain);
         foreach (var disk in found)
         {
             await AttachAsync(domain, disk, all, incoming);
@@ -268,6 +291,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
 
     async Task EndAsync(string guest, IReadOnlyList<Attachment> attachments)
     {
+        await saved.EndAsync(LibvirtAddress.DomainOf(guest)!.Value, attachments);
         disks.List.Update(attachments, one => one with { HasEnded = true });
         if (!disks.List.All.Exists(one => one.Guest == guest && !one.HasEnded))
         {
@@ -315,6 +339,11 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
             {
                 host.QemuAccess.Admit(new DiskLayer(volume, socket, IsDevice: false, IsRaw: false, ReadOnly: false));
             }
+        }
+        if (disks.List.All.Exists(one => one.Guest == guest && one is { HasEnded: false, State: AttachmentState.Writer }))
+        {
+            // It fails while libvirt is busy with the domain, and is repeated after the next poll.
+            await saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume)
             && one is { HasEnded: false, Peer: null, State: AttachmentState.Writer or AttachmentState.Reader } && !disks.IsInTask(one));

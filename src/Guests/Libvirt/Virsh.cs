@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;
@@ -8,26 +9,38 @@ namespace OvirtSpm.Guests.Libvirt;
 /// </summary>
 static class Virsh
 {
-    const string Connect = "--connect=qemu:///system";
+    public static Task<string> CallAsync(params string[] words) =>
+        HostTool.RunAsync("libvirt-clients", "virsh", ["--connect=qemu:///system", .. words]);
 
     public static Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
-        HostTool.RunAsync("libvirt-clients", "virsh", [Connect, verb, "--domain", domain, .. arguments]);
+        CallAsync([verb, "--domain", domain, .. arguments]);
 
     /// <param name="arguments">The last one takes the file.</param>
-    public static async Task<string> RunAsync(string verb, string domain, XElement document, params string[] arguments)
+    public static Task<string> RunAsync(string verb, string domain, XElement document, params string[] arguments) =>
+        CallAsync([verb, "--domain", domain, .. arguments], document);
+
+    public static Task<string> ListPersistentAsync() => CallAsync("list", "--all", "--persistent", "--uuid");
+
+    public static async Task<bool> HasManagedSaveAsync(Guid domain) =>
+        (await CallAsync("list", "--all", "--with-managed-save", "--uuid")).Contains($"{domain}", StringComparison.Ordinal);
+
+    /// <summary>Includes the passwords, so that it can be defined again.</summary>
+    public static async Task<DomainXml> DefinitionAsync(Guid domain) =>
+        DomainXml.Parse(await RunAsync("dumpxml", $"{domain}", "--inactive", "--security-info"));
+
+    public static Task DefineAsync(DomainXml domain) => CallAsync(["define"], domain.Root);
+
+    static async Task<string> CallAsync(string[] words, XElement document)
     {
         var file = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(file, $"{document}");
-            return await RunAsync(verb, domain, [.. arguments, file]);
+            return await CallAsync([.. words, file]);
         }
         finally
         {
             File.Delete(file);
         }
     }
-
-    public static Task<string> ListPersistentAsync() =>
-        HostTool.RunAsync("libvirt-clients", "virsh", Connect, "list", "--all", "--persistent", "--uuid");
 }

@@ -59,4 +59,7 @@ interface ILiveVolumes
 
     /// <summary>Does a program have this active volume open?</summary>
     Task<bool> IsOpenAsync(Guid volume);
+
+    /// <summary>G7: a value that differs after the volume was written to; null for an image that has no data of its own.</summary>
+    Task<string?> ContentVersionAsync(VolumeInfo volume);
 }

@@ -66,7 +66,9 @@ static class NodeComposition
         node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
         node.Attachments = new ManagedDisks(attachments);
-        node.Libvirt = new LibvirtGuests(attachments, node.Attachments, new DomainDisks(common.Links, ground.Uuid, sockets));
+        node.Libvirt = new LibvirtGuests(
+            attachments, node.Attachments, new DomainDisks(common.Links, ground.Uuid, sockets),
+            new SavedGuests(live, Path.Combine(Path.GetFullPath(options.State), "saved")));
         node.IdleAttachments = new IdleAttachments(attachments, node.Libvirt, NodeUnit.IsHostStopping);
         live.Settled = node.Libvirt.RestoreDefinitionAsync;
         answering = new NodeService(

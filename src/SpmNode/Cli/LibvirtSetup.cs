@@ -25,7 +25,7 @@ static class LibvirtSetup
     /// <param name="directory">Of the disks' paths.</param>
     public static async Task RunAsync(string pool, string directory, TextWriter output)
     {
-        if (!HasHook)
+        if (!HasHook || IsHookOutdated)
         {
             await InstallAsync("libvirt-hook", Hook, output);
             File.SetUnixFileMode(Hook, File.GetUnixFileMode(Hook) | UnixFileMode.UserExecute);
@@ -68,6 +68,7 @@ static class LibvirtSetup
         }
         List<Finding> found =
         [
+            IsHookOutdated ? Wrong("libvirt", $"{Hook} is outdated, and does not protect saved guests. {Fix}") :
             HasHook ? Fine("libvirt", $"the hook is {Hook}") : Wrong("libvirt", $"{Hook} is missing or not executable. {Fix}"),
             File.Exists(LibvirtGuests.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
                 : Fine("libvirt", "there is no storage pool for the disks' paths; 'spm libvirt setup' defines one"),
@@ -96,6 +97,9 @@ static class LibvirtSetup
 
     public static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
 
+    /// <summary>The hook of an earlier release ignores the restore of a saved guest.</summary>
+    static bool IsHookOutdated => Has(Hook, "migrate | prepare | release)");
+
     /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
     static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);
 
@@ -121,20 +125,18 @@ static class LibvirtSetup
 
     static async Task DefinePoolAsync(string pool, string directory)
     {
-        static Task<string> VirshAsync(params string[] words) =>
-            HostTool.RunAsync("libvirt-clients", "virsh", ["--connect", "qemu:///system", .. words]);
-        async Task<bool> ListedAsync(params string[] filter) => (await VirshAsync(["pool-list", "--name", .. filter]))
+        async Task<bool> ListedAsync(params string[] filter) => (await Virsh.CallAsync(["pool-list", "--name", .. filter]))
             .Split('\n', StringSplitOptions.TrimEntries).Contains(pool);
         if (!await ListedAsync("--all"))
         {
-            await VirshAsync("pool-define-as", pool, "dir", "--target", directory);
+            await Virsh.CallAsync("pool-define-as", pool, "dir", "--target", directory);
         }
-        else if ((string?)XElement.Parse(await VirshAsync("pool-dumpxml", pool)).Element("target")?.Element("path") is var path
+        else if ((string?)XElement.Parse(await Virsh.CallAsync("pool-dumpxml", pool)).Element("target")?.Element("path") is var path
             && path != directory)
         {
             throw Refusal.Conflict($"libvirt already has a storage pool '{pool}', at {path}. Rename or remove it, and repeat the command.");
         }
-        await VirshAsync("pool-autostart", pool);
-        await VirshAsync(await ListedAsync() ? "pool-refresh" : "pool-start", pool);
+        await Virsh.CallAsync("pool-autostart", pool);
+        await Virsh.CallAsync(await ListedAsync() ? "pool-refresh" : "pool-start", pool);
     }
 }

@@ -45,7 +45,7 @@ static class LibvirtVerbs
             var xml = await Console.In.ReadToEndAsync(stop);
             try
             {
-                await (operation is "migrate" or "prepare" or "release"
+                await (operation is "migrate" or "restore" or "prepare" or "release"
                     ? RunHookAsync(parsed, operation, DomainXml.Parse(xml), stop) : Task.CompletedTask);
             }
             catch (Refusal invalid) when (invalid.Code == RefusalCode.Invalid)
@@ -61,15 +61,17 @@ static class LibvirtVerbs
     {
         var (host, start) = (HostDomains.Read(), new BootStart(domain));
         var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
-        var mayDefer = layers.Exists(NeedsNode) && start.RecordCall() && operation == "prepare";
+        var isStart = operation == "prepare" || operation == "restore" && File.Exists($"/var/lib/libvirt/qemu/save/{domain.Name}.save");
+        var mayDefer = layers.Exists(NeedsNode) && start.RecordCall() && isStart;
         var patience = mayDefer ? TimeSpan.Zero : Patience;
         try
         {
             // Only the nodes of its own disks: a domain that hangs must not delay other guests.
-            await (host.HasGateway && parsed.GetValue(url) is null
-                ? Task.WhenAll(layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
-                    .Select(own => CallAsync(parsed, operation, domain, own, own.Key, patience, stop)))
-                : CallAsync(parsed, operation, domain, layers, null, patience, stop));
+            var replies = await Task.WhenAll(host.HasGateway && parsed.GetValue(url) is null
+                ? layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
+                    .Select(own => CallAsync(parsed, operation, domain, own, own.Key, patience, stop))
+                : [CallAsync(parsed, operation, domain, layers, null, patience, stop)]);
+            PrintWith(domain, [.. replies.SelectMany(disks => disks).Select(xml => new DomainDisk(XElement.Parse(xml)))]);
         }
         catch (Refusal later) when (mayDefer && later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
         {
@@ -82,9 +84,21 @@ static class LibvirtVerbs
         }
     }
 
+    /// <summary>libvirt restores the domain that the hook prints, or the saved one if it prints nothing.</summary>
+    static void PrintWith(DomainXml domain, List<DomainDisk> current)
+    {
+        current.ForEach(disk => domain.Disks.First(saved => saved.Target == disk.Target).Element.ReplaceWith(disk.Element));
+        if (current.Count > 0)
+        {
+            Console.WriteLine(domain.Root.ToString(SaveOptions.DisableFormatting));
+        }
+    }
+
     /// <summary>Only what the node reads: the rest may be large, and may contain passwords.</summary>
     static string Excerpt(DomainXml domain) => new XElement(
         "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
+        new XElement("metadata", domain.Root.Elements("metadata").Elements()
+            .Where(entry => entry.Name.NamespaceName.StartsWith(SavedGuests.NamespacePrefix, StringComparison.Ordinal))),
         domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
             new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
         new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting);
@@ -96,7 +110,8 @@ static class LibvirtVerbs
         ?? host.Find(HostDomains.First) ?? host.Home;
 
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
-    static async Task CallAsync(
+    /// <returns>The disk elements that replace those of a saved domain.</returns>
+    static async Task<IReadOnlyList<string>> CallAsync(
         ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, TimeSpan patience,
         CancellationToken stop)
     {
@@ -108,14 +123,13 @@ static class LibvirtVerbs
             {
                 await using var node = TokenClient.OfUser(
                     owner?.Url ?? CommonOptions.UrlOf(parsed, url), TimeSpan.FromSeconds(operation == "release" ? 30 : 120));
-                await node.HookAsync(request);
-                return;
+                return (await node.HookAsync(request)).Disks ?? [];
             }
             catch (Refusal refused) when (!isNeeded
                 && (operation == "release" || refused.Code is RefusalCode.Unavailable or RefusalCode.Unsupported))
             {
                 // The node finds a stopped guest by itself, and a guest whose disks were activated by hand starts without it.
-                return;
+                return [];
             }
             catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
             {

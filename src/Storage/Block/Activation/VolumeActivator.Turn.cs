@@ -72,6 +72,7 @@ sealed partial class VolumeActivator
                 throw Refusal.Unavailable(refused.Message);
             }
             await LeaseForAsync(volume, there.Slot, readOnly: false, exclusive: false);
+            await WriteStamp.RenewAsync(domain, there.Slot, membership, clock);
             return view;
         }
         catch

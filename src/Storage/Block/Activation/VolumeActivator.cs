@@ -181,6 +181,7 @@ sealed partial class VolumeActivator(
             lease = await LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {
+                await WriteStamp.RenewAsync(domain, slot, membership, clock);
                 await maps.SetAsync(slot, ActivationMode.ReadWrite, generation);
             }
             if (!membership.IsValid)

@@ -1,4 +1,5 @@
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.VolumeOps.Live;
@@ -58,4 +59,13 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
     public Task CloseAsync(Guid volume, Guid? formerChild = null) => chains.CloseAsync(volume, formerChild);
 
     public async Task<bool> IsOpenAsync(Guid volume) => activator.Find(volume) is { Export.IsClosed: false } there && (await there.Served.UsersAsync(TimeSpan.Zero)).Count > 0;
+
+    /// <remarks>A merge by the SPM changes the generation, not the stamp.</remarks>
+    public async Task<string?> ContentVersionAsync(VolumeInfo volume)
+    {
+        var group = (await LunReader.ViewAsync(domain, volume.Name)).Group;
+        var lv = group.Find(volume.Name) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted in the meantime.");
+        return volume.Slot!.Format == VolumeFormat.Cow && await Qcow2Map.IsBlankAsync(new VolumeImage(domain.Devices.Table(group, lv)))
+            ? null : $"{volume.Slot.Generation}/{await WriteStamp.ReadAsync(domain, volume.Tags.Slot!.Value)}";
+    }
 }

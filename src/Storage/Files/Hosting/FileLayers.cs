@@ -1,5 +1,7 @@
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 
@@ -52,4 +54,12 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
     public Task CloseAsync(Guid volume, Guid? formerChild = null) => activator.CloseAsync(volume, formerChild);
 
     public Task<bool> IsOpenAsync(Guid volume) => Task.FromResult(activator.Find(volume) is { } there && domain.Storage.IsOpen(there.File));
+
+    /// <remarks>Opening the file makes an NFS client fetch its current modification time.</remarks>
+    public async Task<string?> ContentVersionAsync(VolumeInfo volume)
+    {
+        var path = $"{domain.Path}/images/{volume.Slot!.Image}/{volume.Name}";
+        using var image = ImageFile.Open(path);
+        return volume.Slot.Format == VolumeFormat.Cow && await Qcow2Map.IsBlankAsync(image) ? null : $"{File.GetLastWriteTimeUtc(path):O}";
+    }
 }

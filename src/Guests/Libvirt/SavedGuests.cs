@@ -1,0 +1,167 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Xml.Linq;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>G7: lets libvirt restore a guest's memory only on the disk contents that it was saved with.</summary>
+/// <remarks>
+/// The hook cannot tell a save from any other stop, so the node records the disks at every stop. It also puts the id of each run into
+/// the running domain's metadata, which libvirt copies into the save file.
+/// </remarks>
+/// <param name="folder">Has one record per libvirt domain.</param>
+sealed class SavedGuests(LiveHost host, string folder)
+{
+    /// <summary>Followed by the storage domain's UUID, because a guest can have disks in several.</summary>
+    public const string NamespacePrefix = "urn:ovirt-spm:run:";
+
+    readonly Lock gate = new();
+
+    XNamespace Namespace => NamespacePrefix + host.Membership.Ground.Uuid;
+
+    /// <summary>Called before a starting guest's disks are attached.</summary>
+    public void Begin(DomainXml domain) => Update(domain.Uuid, last =>
+        new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain) });
+
+    /// <summary>Writes the id of the run into a running domain, unless it has it.</summary>
+    public async Task MarkAsync(Guid domain)
+    {
+        // The guest got its first disk of the pool while it was running, or was started under an earlier release.
+        var run = Update(domain, last => last is { HasEnded: false } ? last : new Run($"{Guid.NewGuid()}", []))!;
+        if (!run.IsMarked)
+        {
+            await Virsh.RunAsync("metadata", $"{domain}", "--live", "--uri", $"{Namespace}", "--key", "spm", $"--set=<run>{run.Id}</run>");
+            Update(domain, now => now?.Id == run.Id ? now with { IsMarked = true } : now);
+        }
+    }
+
+    /// <summary>Called after QEMU has exited, while the disks are still attached.</summary>
+    public async Task EndAsync(Guid domain, IReadOnlyList<Attachment> attachments)
+    {
+        if (Read(domain) is not { HasEnded: false, Disks: var disks } run)
+        {
+            return;
+        }
+        try
+        {
+            var all = await host.Volumes.ReadAsync();
+            foreach (var disk in attachments.Where(one => one.State == AttachmentState.Writer).Select(one => one.Disk))
+            {
+                disks = DiskLookup.TryFind(disk, all) is { } top ? disks.SetItem(disk, await ContentOfAsync(top, all)) : disks;
+            }
+            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasEnded = true } : now);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
+        {
+            host.Log.Warn($"the disks of domain {domain} were not recorded, so a restore of its memory will be refused: {failed.Message}");
+        }
+    }
+
+    /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
+    /// <exception cref="Refusal">A disk may have changed since the save.</exception>
+    public async Task RequireUnchangedAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var waiver = Path.Combine(folder, $"{saved.Uuid}.unchanged");
+        if (File.Exists(waiver))
+        {
+            File.Delete(waiver);
+        }
+        else if (await FindChangeAsync(saved, tops, all) is { } change)
+        {
+            Directory.CreateDirectory(folder);
+            throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
+                + $"file systems. Boot it instead with 'virsh start {QemuDisk.Word(saved.Name)} --force-boot'. If you are certain that "
+                + $"its disks have not changed, run 'touch {waiver}' and try again.");
+        }
+    }
+
+    async Task<string?> FindChangeAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var (id, run) = (IdIn(saved), Read(saved.Uuid));
+        if (run is not { HasEnded: true })
+        {
+            // An earlier release leaves neither an id nor a record.
+            return id is null && run is null ? null : "this host has no record of its disks at the time of the save";
+        }
+        if (id != run.Id && (run.IsMarked || id != run.Inherited))
+        {
+            return "the guest was started since, or was saved on another host";
+        }
+        foreach (var top in tops)
+        {
+            if (run.Disks.GetValueOrDefault(DiskLookup.IdOf(top, all)) != await ContentOfAsync(top, all))
+            {
+                return $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save";
+            }
+        }
+        return null;
+    }
+
+    /// <summary>Identifies the uppermost layer with data, so that the empty layer of a new snapshot makes no difference.</summary>
+    async Task<string> ContentOfAsync(VolumeInfo top, IReadOnlyList<VolumeInfo> all)
+    {
+        foreach (var layer in SnapshotList.ChainOf(top, all).Where(layer => layer.Slot is not null))
+        {
+            if (await host.Volumes.ContentVersionAsync(layer) is { } version)
+            {
+                return $"{top.Slot?.CapacityBytes} {layer.Name} {version}";
+            }
+        }
+        return $"{top.Slot?.CapacityBytes}";
+    }
+
+    string? IdIn(DomainXml domain) => (string?)domain.Root.Element("metadata")?.Element(Namespace + "run");
+
+    string PathOf(Guid domain) => Path.Combine(folder, $"{domain}.json");
+
+    Run? Read(Guid domain)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<Run>(File.ReadAllBytes(PathOf(domain))) is { Disks: not null } run ? run : null;
+        }
+        catch (Exception absent) when (absent is IOException or JsonException)
+        {
+            return null;
+        }
+    }
+
+    Run? Update(Guid domain, Func<Run?, Run?> change)
+    {
+        lock (gate)
+        {
+            var before = Read(domain);
+            var after = change(before);
+            try
+            {
+                if (!ReferenceEquals(before, after))
+                {
+                    Directory.CreateDirectory(folder);
+                    var json = JsonSerializer.SerializeToUtf8Bytes(after);
+                    FileReplacement.Write(PathOf(domain), json, FileReplacement.Readable, replace: true);
+                }
+            }
+            catch (IOException full)
+            {
+                // Guests must start even if the host's disk is full. An outdated record only refuses a restore.
+                host.Log.Warn($"{PathOf(domain)} cannot be written, so a restore of that guest's memory will be refused: {full.Message}");
+            }
+            return after;
+        }
+    }
+
+    /// <summary>The last run of a guest on this host.</summary>
+    /// <param name="Disks">The content of each disk when the run ended.</param>
+    sealed record Run(string Id, ImmutableDictionary<Guid, string> Disks)
+    {
+        /// <summary>The id that the domain had when it started, and keeps until <see cref="IsMarked"/>.</summary>
+        public string? Inherited { get; init; }
+
+        public bool IsMarked { get; init; }
+
+        public bool HasEnded { get; init; }
+    }
+}
