@@ -44,3 +44,17 @@ public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = fa
 /// <param name="Target">For example, <c>vdb</c>.</param>
 /// <param name="Live">The running guest has the disk.</param>
 public sealed record PlugDiskReply(string Domain, string Target, bool Live);
+
+/// <summary>Removes a disk from a libvirt domain. The disk stays in the pool.</summary>
+/// <param name="Domain">Name or UUID.</param>
+/// <param name="Disk">A disk of the pool, or its target in the domain, such as <c>vdb</c>.</param>
+public sealed record UnplugDiskRequest(string Domain, string Disk);
+
+/// <summary>One step of <c>spm guest import</c>.</summary>
+/// <param name="Domain">Name or UUID.</param>
+/// <param name="Step">
+/// <c>mirror</c> starts to copy a running guest's disks, and <c>pivot</c> switches it to the copies. <c>define</c> switches a stopped
+/// guest to volumes that the caller has filled. <c>wait</c> returns when earlier steps have completed.
+/// </param>
+/// <param name="Volumes">The UUID of the new volume for each target, such as <c>vda</c>.</param>
+public sealed record ImportDisksRequest(string Domain, string Step, IReadOnlyDictionary<string, string> Volumes);

@@ -195,6 +195,12 @@ sealed class NodeClient : IStoragePool
 
     public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => SendAsync<PlugDiskReply>(HttpMethod.Post, "v1/libvirt/disks", request);
 
+    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) =>
+        SendAsync<PlugDiskReply>(HttpMethod.Post, "v1/libvirt/removals", request);
+
+    public Task<LibvirtReply> ImportAsync(ImportDisksRequest request) =>
+        SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/imports", request, once: true);
+
     public Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request) =>
         SendAsync<LibvirtReply>(HttpMethod.Post, "v1/libvirt/moves", request);
 

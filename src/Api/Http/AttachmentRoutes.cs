@@ -16,6 +16,8 @@ static class AttachmentRoutes
         app.MapPost("/v1/libvirt/hook", Role.Operator, (LibvirtHookRequest request) => Libvirt().HookAsync(request));
         // These change libvirt's domains and directories as root.
         app.MapPost("/v1/libvirt/disks", Role.Admin, (PlugDiskRequest request) => Libvirt().PlugAsync(request));
+        app.MapPost("/v1/libvirt/removals", Role.Admin, (UnplugDiskRequest request) => Libvirt().UnplugAsync(request));
+        app.MapPost("/v1/libvirt/imports", Role.Admin, (ImportDisksRequest request) => Libvirt().ImportAsync(request));
         app.MapPost("/v1/libvirt/moves", Role.Admin, (MovedDiskRequest request) => Libvirt().FollowMoveAsync(request));
         app.MapPost("/v1/libvirt/paths", Role.Admin, () => Libvirt().PublishAsync());
     }

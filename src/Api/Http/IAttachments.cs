@@ -20,6 +20,10 @@ interface ILibvirtGuests
 
     Task<PlugDiskReply> PlugAsync(PlugDiskRequest request);
 
+    Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request);
+
+    Task<LibvirtReply> ImportAsync(ImportDisksRequest request);
+
     Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request);
 
     /// <summary>Creates a path for every disk of the pool.</summary>

@@ -14,6 +14,8 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
     public bool HasOwnMonitor =>
         Root.Elements(Qemu + "commandline").Elements(Qemu + "arg").Any(arg => (string?)arg.Attribute("value") is "-qmp" or "-mon");
 
+    public bool IsRunning => Root.Attribute("id") is not null;
+
     public string Machine => (string?)Root.Element("os")?.Element("type")?.Attribute("machine") ?? "";
 
     /// <exception cref="Refusal">It is no domain.</exception>
@@ -51,6 +53,11 @@ sealed class DomainDisk(XElement element)
 
     /// <summary>An empty <c>backingStore</c> tells libvirt that nothing is below the last layer, whatever its header says.</summary>
     public bool IsTerminated => Images().Count() > Layers.Count;
+
+    /// <summary>The destination of a running block copy or commit.</summary>
+    public DomainLayer? Mirror => element.Element("mirror") is { } mirror ? DomainLayer.Of(mirror) : null;
+
+    public bool IsMirrorReady => (string?)element.Element("mirror")?.Attribute("ready") == "yes";
 
     public string? Driver(string attribute) => (string?)element.Element("driver")?.Attribute(attribute);
 

@@ -7,14 +7,17 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <summary>Writes the disk elements of libvirt's domains.</summary>
 sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
 {
+    const string MergeAdvice = "Merge it first with 'virsh blockcommit --active --pivot --delete'.";
+
     /// <param name="attach">Attaches the element's disk for the running guest, and calls back to plug it in.</param>
-    public async Task<PlugDiskReply> PlugAsync(PlugDiskRequest request, Func<DomainXml, PoolDisk, Func<Task>, Task> attach)
+    /// <param name="adopt">Takes over a disk that the running guest already has, as after a block copy.</param>
+    public async Task<PlugDiskReply> PlugAsync(
+        PlugDiskRequest request, Func<DomainXml, PoolDisk, Func<Task>, Task> attach, Func<Guid, string?, VolumeInfo, Task> adopt)
     {
         var all = await host.Volumes.ReadAsync();
         var top = GuestDisk.Usable(DiskLookup.Find(request.Disk ?? "", all), request.ReadOnly || request.Cdrom, all);
         var live = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
         var stored = await StoredAsync(live.Uuid);
-        var isRunning = live.Root.Attribute("id") is not null;
         DomainDisk? Same(DomainXml? domain) =>
             domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid)?.Xml;
         DomainDisk? Drive(DomainXml? domain) =>
@@ -22,20 +25,23 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
 
         if (Same(stored) is { } same && poolDisks.Of(stored!).Any(disk => disk.Xml == same && disk.Above > 0))
         {
-            throw Refusal.Conflict($"{same.Target} has an external snapshot, whose data would be lost. "
-                + "Merge it first with 'virsh blockcommit --active --pivot --delete'.");
+            throw Refusal.Conflict($"{same.Target} has an external snapshot, whose data would be lost. {MergeAdvice}");
         }
         var fresh = Element(top, all, request.ReadOnly || request.Cdrom, null);
         var known = (Drive(stored) ?? Drive(live))?.Element.Element("target");
         fresh.Element("target")!.ReplaceWith(known ?? FreeTarget(request.Cdrom, live, stored));
         fresh.SetAttributeValue("device", request.Cdrom ? "cdrom" : "disk");
         // A CD-ROM drive cannot be hot-plugged on IDE or SATA.
-        var isLive = isRunning && (!request.Cdrom || Drive(live) is not null);
+        var isLive = live.IsRunning && (!request.Cdrom || Drive(live) is not null);
         if (isLive && Same(live) is null)
         {
             var element = Drive(live) is { } drive ? Renewed(drive, fresh) : fresh;
             await attach(live, poolDisks.Of(live with { Disks = [new DomainDisk(element)] })[0], () =>
                 Virsh.RunAsync(Drive(live) is null ? "attach-device" : "update-device", $"{live.Uuid}", element, "--live", "--file"));
+        }
+        else if (isLive && !live.HasOwnMonitor)
+        {
+            await adopt(live.Uuid, live.Name, top);
         }
         if (stored is not null)
         {
@@ -43,6 +49,43 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
                 : Virsh.RunAsync("attach-device", $"{live.Uuid}", fresh, "--config", "--file"));
         }
         return new PlugDiskReply(live.Name, new DomainDisk(fresh).Target, isLive);
+    }
+
+    /// <exception cref="Refusal">The running guest has not released the disk.</exception>
+    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request)
+    {
+        var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
+        var live = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
+        var stored = await StoredAsync(live.Uuid);
+        var isTarget = live.Disks.Concat(stored?.Disks ?? []).Any(disk => disk.Target == reference)
+            && all.All(one => one.Alias != reference);
+        var top = isTarget ? null : DiskLookup.Find(reference, all);
+        PoolDisk? In(DomainXml? domain) => domain is null ? null : poolDisks.Of(domain)
+            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid);
+
+        var found = In(live) ?? In(stored) ?? throw Refusal.NotFound(
+            $"domain '{live.Name}' has no disk '{reference}' of this pool. 'virsh domblklist' shows its disks.");
+        if (found.Above > 0 || await Virsh.HasManagedSaveAsync(live.Uuid))
+        {
+            throw Refusal.Conflict(found.Above > 0 ? $"{found.Xml.Target} has an external snapshot. {MergeAdvice}"
+                : $"domain '{live.Name}' is saved, and needs the disk to resume. Start it first.");
+        }
+        Task RemoveAsync(DomainDisk disk, string scope) => disk.IsCdrom
+            ? Virsh.RunAsync("change-media", $"{live.Uuid}", disk.Target, "--eject", scope)
+            : Virsh.RunAsync("detach-disk", $"{live.Uuid}", disk.Target, scope);
+
+        await (In(stored) is { } defined ? RemoveAsync(defined.Xml, "--config") : Task.CompletedTask);
+        if (live.IsRunning && In(live) is { } plugged)
+        {
+            await RemoveAsync(plugged.Xml, "--live");
+            // libvirt reports success after 5 s, whether or not the guest has reacted.
+            if (In(DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{live.Uuid}"))) is not null)
+            {
+                throw Refusal.Conflict($"the guest has not released {plugged.Xml.Target} yet. The disk was removed from its definition, "
+                    + "and is detached when the guest releases it or stops.");
+            }
+        }
+        return new PlugDiskReply(live.Name, found.Xml.Target, Live: false);
     }
 
     /// <summary>
@@ -95,6 +138,18 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
                 await StoreAsync(stored, Renewed(disk, Element(top, all, disk.ReadOnly, null)));
             }
         }
+    }
+
+    /// <summary>Gives disks of a domain's definition new sources, in one step.</summary>
+    /// <param name="tops">By target.</param>
+    public async Task RedefineAsync(Guid domain, IReadOnlyDictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var stored = await Virsh.DefinitionAsync(domain);
+        foreach (var disk in stored.Disks.Where(disk => tops.ContainsKey(disk.Target)))
+        {
+            disk.Element.ReplaceWith(Renewed(disk, Element(tops[disk.Target], all, readOnly: false, null)));
+        }
+        await Virsh.DefineAsync(stored);
     }
 
     static Task<string> StoreAsync(DomainXml stored, XElement disk) =>

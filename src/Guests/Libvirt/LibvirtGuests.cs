@@ -76,7 +76,23 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
                     throw;
                 }
                 Watch(attachment.Guest, domain.Name).LookNow();
-            });
+            }, AdoptAsync);
+        }
+        finally
+        {
+            plugging.Release();
+        }
+    }
+
+    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) => editor.UnplugAsync(request);
+
+    public async Task<LibvirtReply> ImportAsync(ImportDisksRequest request)
+    {
+        await plugging.WaitAsync();
+        try
+        {
+            await new DiskImports(disks, editor, AdoptAsync).RunAsync(request);
+            return new LibvirtReply(host.Links.Folder);
         }
         finally
         {
@@ -89,17 +105,7 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
         disks.RefuseUnready(needsHostId: false);
         var all = await host.Volumes.ReadAsync();
         var top = DiskLookup.Find(request.Disk ?? "", all);
-        // The move has activated the disk. If the guest has stopped since, the loop ends this attachment.
-        if (request.Guest is { } domain && host.Find(top.Uuid) is { ReadOnly: false })
-        {
-            var (id, guest) = (DiskLookup.IdOf(top, all), LibvirtAddress.Of(domain));
-            using var held = await disks.List.LockAsync(id);
-            if (!disks.List.All.Exists(one => one.Disk == id))
-            {
-                disks.List.Put(new Attachment(id, top.Uuid, guest, AttachmentState.Writer) { GuestName = request.GuestName });
-            }
-            Watch(guest, request.GuestName ?? $"{domain}").LookAnew();
-        }
+        await (request.Guest is { } domain ? AdoptAsync(domain, request.GuestName, top) : Task.CompletedTask);
         try
         {
             await editor.RelinkAsync(top, all).WaitAsync(EditPatience, host.Clock);
@@ -196,6 +202,24 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
             }
             await Pause.ForAsync(rest, host.Clock, stop);
         }
+    }
+
+    /// <summary>For a disk that was activated for a copy. If the guest has stopped since, the loop ends this attachment.</summary>
+    async Task AdoptAsync(Guid domain, string? name, VolumeInfo top)
+    {
+        if (host.Find(top.Uuid) is not { ReadOnly: false })
+        {
+            return;
+        }
+        var (id, guest) = (DiskLookup.IdOf(top, await host.Volumes.ReadAsync()), LibvirtAddress.Of(domain));
+        using var held = await disks.List.LockAsync(id);
+        if (disks.List.All.FindAll(one => one.Disk == id) is var others && others.TrueForAll(one => one.Guest.Length == 0))
+        {
+            var link = others.FirstOrDefault()?.Link;
+            disks.List.Put(new Attachment(id, top.Uuid, guest, AttachmentState.Writer) { GuestName = name, Link = link });
+            others.ForEach(disks.List.Remove);
+        }
+        Watch(guest, name ?? $"{domain}").LookAnew();
     }
 
     bool IsManagedByHand(DomainXml domain, IReadOnlyList<PoolDisk> found) => domain.HasOwnMonitor && !found.Any(poolDisks.IsLinked);

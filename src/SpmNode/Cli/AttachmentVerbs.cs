@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume attach</c>, <c>spm volume detach</c> and <c>spm guest attach</c>.</summary>
+/// <summary><c>attach</c> and <c>detach</c> of <c>spm volume</c> and <c>spm guest</c>.</summary>
 static class AttachmentVerbs
 {
     static readonly Argument<string> disk =
@@ -58,6 +58,20 @@ static class AttachmentVerbs
             Output.Say(parsed.GetValue(json), plugged, PlainText.Line(
                 $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
                 + (plugged.Live ? "" : " from its next start")));
+        });
+        return command;
+    }
+
+    public static Command Unplug()
+    {
+        var domain = new Argument<string>("guest") { Description = "name or UUID of the libvirt domain" };
+        var command = new Command("detach", "Remove a disk from a libvirt domain, running or not. The disk stays in the pool.")
+        { domain, disk, on, url, json };
+        command.SetAction(async parsed =>
+        {
+            await using var node = await NodeAt(parsed);
+            var removed = await node.UnplugAsync(new UnplugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!));
+            Output.Say(parsed.GetValue(json), removed, PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'"));
         });
         return command;
     }

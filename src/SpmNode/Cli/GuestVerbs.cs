@@ -12,7 +12,8 @@ static class GuestVerbs
 
     public static Command Create() => new("guest", "Guests whose disks a node extends before they fill up")
     {
-        Watch(), List(), Forget(), AttachmentVerbs.Plug(), MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
+        Watch(), List(), Forget(), GuestImports.GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
+        MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
     };
 
     static Command Watch()

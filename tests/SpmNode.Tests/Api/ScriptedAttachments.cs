@@ -20,6 +20,10 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests
 
     public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => Task.FromResult(new PlugDiskReply(request.Domain, "vdb", true));
 
+    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) => Task.FromResult(new PlugDiskReply(request.Domain, "vdb", false));
+
+    public Task<LibvirtReply> ImportAsync(ImportDisksRequest request) => PublishAsync();
+
     public Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request) => PublishAsync();
 
     public Task<LibvirtReply> PublishAsync() => Task.FromResult(new LibvirtReply("/run/spm/disks"));

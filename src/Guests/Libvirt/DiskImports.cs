@@ -1,0 +1,91 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>The node's part of <c>spm guest import</c>. A switch is one request, so that it completes even if its client is gone.</summary>
+/// <param name="adopt">Attaches an active disk to a running guest, and watches that guest.</param>
+sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid, string?, VolumeInfo, Task> adopt)
+{
+    readonly LiveHost host = disks.Host;
+
+    public async Task RunAsync(ImportDisksRequest request)
+    {
+        disks.RefuseUnready(needsHostId: true);
+        if (request.Step == "wait")
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        var domain = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
+        var tops = (request.Volumes ?? throw Refusal.Invalid("'volumes' is missing.")).ToDictionary(
+            one => one.Key, one => GuestDisk.Usable(DiskLookup.Find(one.Value ?? "", all), readOnly: false, all));
+        var pairs = domain.Disks.Where(disk => disk.Layers.Count > 0 && tops.ContainsKey(disk.Target))
+            .Select(disk => (Disk: disk, Top: tops[disk.Target])).ToList();
+        if (pairs.Count != tops.Count || domain.IsRunning == (request.Step == "define"))
+        {
+            throw Changed(domain);
+        }
+        await (request.Step switch
+        {
+            "mirror" => MirrorAsync(domain, pairs, all),
+            "pivot" => PivotAsync(domain, pairs, all),
+            "define" => DefineAsync(domain, tops, all),
+            _ => throw Refusal.Invalid("'step' must be 'mirror', 'pivot', 'define' or 'wait'."),
+        });
+    }
+
+    static Refusal Changed(DomainXml domain) =>
+        Refusal.Conflict($"domain '{domain.Name}' was started, stopped or changed during the import. Repeat the command.");
+
+    async Task MirrorAsync(DomainXml domain, List<(DomainDisk Disk, VolumeInfo Top)> pairs, IReadOnlyList<VolumeInfo> all)
+    {
+        foreach (var (disk, top) in pairs)
+        {
+            // A running disk keeps its cache mode, and the page cache would hide from QEMU that a mapped volume is full.
+            var route = disk.Driver("cache") is "none" or "directsync" ? DataRoute.Managed : DataRoute.Socket;
+            var id = DiskLookup.IdOf(top, all);
+            var link = DiskLinks.NameOf(id, top);
+            await disks.AttachAsync(new AttachOrder(id, "", ReadOnly: false, Incoming: false) { Route = route, Link = (link, 0) }, [top]);
+            var layer = host.Volumes.Present(top);
+            if (layer.IsSocket)
+            {
+                host.QemuAccess.Admit(layer);
+            }
+            var copy = LibvirtDisk.Target(layer.IsSocket ? layer : layer with { Path = host.Links.PathOf(link) });
+            await Virsh.RunAsync("blockcopy", $"{domain.Uuid}", copy, disk.Target, "--reuse-external", "--transient-job", "--xml");
+        }
+    }
+
+    /// <remarks>libvirt updates the definition at each pivot, so a crash in between leaves the guest with current disks.</remarks>
+    async Task PivotAsync(DomainXml domain, List<(DomainDisk Disk, VolumeInfo Top)> pairs, IReadOnlyList<VolumeInfo> all)
+    {
+        var pending = pairs.FindAll(pair => host.VolumeAt(pair.Disk.Layers[0].Path) != pair.Top.Uuid);
+        if (!pending.TrueForAll(pair => pair.Disk.IsMirrorReady && host.VolumeAt(pair.Disk.Mirror!.Path) == pair.Top.Uuid))
+        {
+            throw Changed(domain);
+        }
+        foreach (var (disk, _) in pending)
+        {
+            await Virsh.RunAsync("blockjob", $"{domain.Uuid}", disk.Target, "--pivot");
+        }
+        await editor.RedefineAsync(domain.Uuid, pairs.ToDictionary(pair => pair.Disk.Target, pair => pair.Top), all);
+        foreach (var (_, top) in pairs)
+        {
+            await adopt(domain.Uuid, domain.Name, top);
+        }
+    }
+
+    async Task DefineAsync(DomainXml domain, Dictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var before = await Virsh.DefinitionAsync(domain.Uuid);
+        await editor.RedefineAsync(domain.Uuid, tops, all);
+        // A guest that started just before the new definition is writing to the old files.
+        if (DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{domain.Uuid}")) is { IsRunning: true } started
+            && started.Disks.Any(disk => tops.ContainsKey(disk.Target) && host.VolumeAt(disk.Layers[0].Path) is null))
+        {
+            await Virsh.DefineAsync(before);
+            throw Changed(domain);
+        }
+    }
+}

@@ -1,0 +1,219 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Libvirt;
+
+namespace OvirtSpm.SpmNode.GuestImports;
+
+/// <param name="From">The old file; null if an interrupted import had already switched the disk.</param>
+sealed record ImportedDisk(string Target, string Volume, string Alias, string? From);
+
+/// <summary>Copies all local disks of a guest, and only then switches the guest to the copies.</summary>
+/// <remarks>
+/// It keeps no state. A copy has a temporary alias until the guest uses it, so a repeated import completes the copies that libvirt
+/// names, and deletes the others.
+/// </remarks>
+sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationToken stop)
+{
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    readonly RequestIds ids = new(0, Guid.NewGuid());
+    readonly string uuid = $"{guest.Uuid}";
+
+    /// <summary>It includes the host, because another one may have a definition of the same guest.</summary>
+    readonly string suffix =
+        ".importing-" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Environment.MachineName} {guest.Uuid}")))[..12];
+
+    public List<string> Notes { get; } = [];
+
+    public async Task<List<ImportedDisk>> RunAsync(IProgress<double> progress)
+    {
+        if (!(await Virsh.ListPersistentAsync()).Contains(uuid, StringComparison.Ordinal))
+        {
+            throw Refusal.Conflict($"domain '{guest.Name}' is transient. Define it first: virsh dumpxml {uuid} | virsh define /dev/stdin");
+        }
+        var resumed = await SettleAsync([]);
+        var domain = await ReadAsync();
+        var disks = await PlanAsync(domain);
+        try
+        {
+            Dictionary<string, string> volumes = [];
+            foreach (var disk in disks)
+            {
+                volumes[disk.Target] = await CreateAsync(disk, domain.IsRunning);
+            }
+            await (disks is [] ? Task.CompletedTask
+                : domain.IsRunning ? MirrorAsync(volumes, progress) : CopyAsync(disks, volumes, progress));
+        }
+        catch
+        {
+            await ((Task)SettleAsync(disks)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+        return [.. resumed, .. await SettleAsync(disks)];
+    }
+
+    async Task<DomainXml> ReadAsync() => DomainXml.Parse(await Virsh.RunAsync("dumpxml", uuid));
+
+    string AliasOf(string target) => $"{string.Concat(guest.Name.Replace('@', '_').EnumerateRunes().Take(40))}-{target}";
+
+    async Task<List<LocalDisk>> PlanAsync(DomainXml domain)
+    {
+        var stored = await Virsh.DefinitionAsync(guest.Uuid);
+        List<LocalDisk> disks = [];
+        foreach (var disk in domain.Disks.UnionBy(stored.Disks, disk => disk.Target))
+        {
+            if (disk.Layers is not [var top, ..] || LocalDisk.IsInPool(top))
+            {
+                continue;
+            }
+            if (LocalDisk.WhyItStays(disk) is { } why)
+            {
+                Notes.Add($"{disk.Target} ({top.Path}) was not imported: {why}");
+                continue;
+            }
+            var isDefined = stored.Disks.Any(one => one.Target == disk.Target && one.Layers.ElementAtOrDefault(0)?.Path == top.Path);
+            if (!isDefined || !domain.Disks.Contains(disk) || disk.Mirror is not null)
+            {
+                throw Refusal.Conflict(disk.Mirror is not null ? $"{disk.Target} has a block job. Finish it first; see 'virsh blockjob'."
+                    : $"{disk.Target} of the running guest differs from its definition. Shut the guest down first.");
+            }
+            disks.Add(await LocalDisk.ReadAsync(disk));
+            if (domain.IsRunning && disk.Driver("cache") is not ("none" or "directsync"))
+            {
+                Notes.Add($"{disk.Target} keeps its cache mode until the guest is shut down, which may prevent a migration");
+            }
+        }
+        await (disks is [] ? Task.CompletedTask : RefuseOldStatesAsync());
+        return disks;
+    }
+
+    /// <summary>Each of them refers to the old files, and would bring them back.</summary>
+    async Task RefuseOldStatesAsync()
+    {
+        if (await Virsh.HasManagedSaveAsync(guest.Uuid))
+        {
+            throw Refusal.Conflict($"domain '{guest.Name}' is saved. Start it, and repeat the command.");
+        }
+        foreach (var kind in new[] { "snapshot", "checkpoint" })
+        {
+            if ((await Virsh.RunAsync($"{kind}-list", uuid, "--name")).Trim().Split('\n') is [{ Length: > 0 } name, ..])
+            {
+                throw Refusal.Conflict($"libvirt's {kind}s are not imported, and stay in the old files. Remove them from libvirt "
+                    + $"first: virsh {kind}-delete {QemuDisk.Word(guest.Name)} {QemuDisk.Word(name)} --metadata");
+            }
+        }
+    }
+
+    async Task<string> CreateAsync(LocalDisk disk, bool isRunning)
+    {
+        stop.ThrowIfCancellationRequested();
+        var volume = await node.AskAsync(
+            new CreateVolumeRequest($"{Guid.NewGuid()}", null, disk.SizeBytes, "cow", disk.Target + suffix, Request: ids.Next()));
+        if (isRunning && volume.VirtualSizeBytes != disk.SizeBytes)
+        {
+            throw Refusal.Unsupported($"{disk.Target} has {disk.SizeBytes} bytes, which the pool rounds up to {volume.VirtualSizeBytes}. "
+                + $"Shut the guest down, or run 'virsh blockresize {uuid} {disk.Target} {volume.VirtualSizeBytes}B' first.");
+        }
+        // R46: allocated now, so that a disk that does not fit is refused instead of taking the guests' reserve.
+        if (disk.NeededBytes > volume.AllocatedBytes && (await node.AskAsync(new GetDomainRequest())).Kind == "block")
+        {
+            await node.AskAsync(new ExtendVolumeRequest(disk.NeededBytes, null, null, null) { Volume = volume.Volume });
+        }
+        return volume.Volume;
+    }
+
+    async Task MirrorAsync(Dictionary<string, string> volumes, IProgress<double> progress)
+    {
+        await node.ImportAsync(new ImportDisksRequest(uuid, "mirror", volumes));
+        while ((await ReadAsync()).Disks.Where(disk => volumes.ContainsKey(disk.Target) && !disk.IsMirrorReady).ToList() is [_, ..] copying)
+        {
+            var done = (double)volumes.Count - copying.Count;
+            foreach (var disk in copying)
+            {
+                done += disk.Mirror is not null ? await ShareOfAsync(disk) : throw Refusal.Unavailable(
+                    $"the copy of {disk.Target} has failed, or the guest has stopped. It still has its old disks. See 'spm status'.");
+            }
+            progress.Report(done / volumes.Count);
+            await Task.Delay(PollInterval, stop);
+        }
+        await node.ImportAsync(new ImportDisksRequest(uuid, "pivot", volumes));
+    }
+
+    async Task<double> ShareOfAsync(DomainDisk disk) =>
+        JobPosition().Match(await Virsh.RunAsync("blockjob", uuid, disk.Target, "--raw")) is { Success: true, Groups: var at }
+            ? double.Parse(at[1].Value, CultureInfo.InvariantCulture) / Math.Max(1, double.Parse(at[2].Value, CultureInfo.InvariantCulture))
+            : 0;
+
+    async Task CopyAsync(List<LocalDisk> disks, Dictionary<string, string> volumes, IProgress<double> progress)
+    {
+        // libvirt appends to the log at each start. A device has no reliable modification time.
+        List<DateTime> Times() => [.. disks.Select(disk => disk.Path).Append($"/var/log/libvirt/qemu/{guest.Name}.log")
+            .Select(path => File.GetLastWriteTimeUtc(path))];
+        var before = Times();
+        foreach (var (index, disk) in disks.Index())
+        {
+            var attached = await node.AttachAsync(volumes[disk.Target], new AttachRequest());
+            await disk.CopyAsync(attached.Uri, share => progress.Report((index + share) / disks.Count), stop);
+            await node.DetachAsync(volumes[disk.Target]);
+        }
+        if (!before.SequenceEqual(Times()))
+        {
+            throw Refusal.Conflict($"domain '{guest.Name}' or one of its disks was used during the copy. Repeat the command.");
+        }
+        await node.ImportAsync(new ImportDisksRequest(uuid, "define", volumes));
+    }
+
+    /// <summary>Names the copies that the guest uses, and deletes the others.</summary>
+    async Task<List<ImportedDisk>> SettleAsync(List<LocalDisk> disks)
+    {
+        // A switch that an interrupted command has requested completes first.
+        await node.ImportAsync(new ImportDisksRequest(uuid, "wait", new Dictionary<string, string>()));
+        var (all, domain, stored) =
+            (await node.AskAsync(new ListVolumesRequest()), await ReadAsync(), await Virsh.DefinitionAsync(guest.Uuid));
+        List<ImportedDisk> imported = [];
+        foreach (var copy in all.Where(volume => volume.Alias?.EndsWith(suffix, StringComparison.Ordinal) == true))
+        {
+            bool IsCopy(DomainLayer? layer) => layer is not null
+                && all.Where(one => one.Image == copy.Image).Select(one => one.Volume).Append(copy.Image!).Any(layer.Path.Contains);
+            if (domain.Disks.Concat(stored.Disks).FirstOrDefault(disk => disk.Layers.Any(IsCopy)) is not { Target: var target } used)
+            {
+                await DiscardAsync(copy, domain.Disks.FirstOrDefault(disk => IsCopy(disk.Mirror)));
+                continue;
+            }
+            // An external snapshot that was taken since must stay in the definition.
+            var kind = !IsCopy(used.Layers[0]) ? "wait" : domain.IsRunning ? "pivot" : "define";
+            var step = new ImportDisksRequest(uuid, kind, new Dictionary<string, string> { [target] = copy.Volume });
+            await node.ImportAsync(step);
+            var alias = Enumerable.Range(1, all.Count + 1).Select(number => AliasOf(target) + (number > 1 ? $"-{number}" : ""))
+                .First(name => all.All(other => other.Alias != name));
+            await node.AskAsync(new VolumeChange.Describe(alias) { Volume = copy.Volume });
+            // The path in the definition follows the alias.
+            await node.ImportAsync(step);
+            imported.Add(new ImportedDisk(target, copy.Volume, alias, disks.Find(disk => disk.Target == target)?.Path));
+        }
+        return [.. imported.OrderBy(disk => disk.Target, StringComparer.Ordinal)];
+    }
+
+    async Task DiscardAsync(VolumeReply copy, DomainDisk? mirrored)
+    {
+        var note = $"the unfinished copy {copy.Volume} is still in use. Repeat the command later to delete it";
+        Notes.Remove(note);
+        await (mirrored is null ? Task.CompletedTask : Virsh.RunAsync("blockjob", uuid, mirrored.Target, "--abort"));
+        try
+        {
+            await node.DetachAsync(copy.Volume);
+            await node.AskAsync(new DeleteVolumeRequest(copy.Volume, ids.Next()));
+        }
+        catch (Refusal busy) when (busy.Code == RefusalCode.Conflict)
+        {
+            // The qemu-img of a killed import runs on.
+            Notes.Add(note);
+        }
+    }
+
+    [GeneratedRegex(@"cur=(\d+)\s+end=(\d+)")]
+    private static partial Regex JobPosition();
+}
