@@ -72,7 +72,7 @@ public sealed class LibvirtDiskTests
 
         var path = await b.DoAsync(
             "spm volume create --size 64M --alias 'my data' >/dev/null; spm volume info 'my data' --print libvirt-path");
-        Assert.Contains(Path.GetFileName(path), await b.DoAsync("virsh pool-refresh spm; virsh vol-list spm"));
+        Assert.DoesNotContain(Path.GetFileName(path), await b.DoAsync("virsh pool-refresh spm; virsh vol-list spm"));
         foreach (var (driver, cause) in new[] { ("type='raw'", "the volume is qcow2"), ("type='qcow2' cache='unsafe'", "cache='unsafe'") })
         {
             await DefineAsync(b, Disk(path, driver));
@@ -84,14 +84,17 @@ public sealed class LibvirtDiskTests
 
         // An external snapshot keeps its disk attached until it is merged.
         await DefineAsync(b, Disk(path, "type='qcow2'"));
-        await b.DoAsync("virsh start other; virsh snapshot-create-as other habit --disk-only --no-metadata; virsh destroy other");
-        Assert.Contains("external snapshot", await b.DoAsync("ls /var/lib/spm/disks/*.habit; spm status 2>&1"));
+        await b.DoAsync("""
+            virsh start other; virsh snapshot-create-as other --disk-only --no-metadata --diskspec sda,file=/run/guest/overlay
+            virsh destroy other
+            """);
+        Assert.Contains("external snapshot", await b.DoAsync("spm status 2>&1"));
         await b.DoAsync("virsh start other; virsh blockcommit other sda --active --pivot --delete; virsh destroy other");
         await pool.ActiveOnlyOnAsync(a);
 
         await b.DoAsync("chmod -x /etc/libvirt/hooks/qemu.d/spm");
         await DefineAsync(b, Disk(path, "type='qcow2'"));
-        await b.RefusedAsync("virsh start other", "not-active-on-this-host");
+        await b.RefusedAsync("virsh start other", "No such device or address");
         await b.DoAsync("""
             mkdir -p /etc/apparmor.d/abstractions; cd /etc/apparmor.d; rm -rf local
             : >abstractions/libvirt-qemu; : >usr.lib.libvirt.virt-aa-helper; mount -t tmpfs none /sys/kernel

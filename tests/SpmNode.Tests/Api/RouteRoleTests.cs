@@ -103,6 +103,8 @@ public sealed class RouteRoleTests
         Admin POST /v1/authority/renew
         Admin POST /v1/rekey
         Admin POST /v1/libvirt/disks
+        Admin POST /v1/libvirt/removals
+        Admin POST /v1/libvirt/imports
         Admin POST /v1/libvirt/moves
         Admin POST /v1/libvirt/paths
         """;

@@ -27,6 +27,8 @@ static class ApiExamples
         new ArrivalRequest("http://192.0.2.9:7400", "vm1"),
         new ReplicaRequest("http://192.0.2.9:7400", "debian"),
         new MovedDiskRequest("db"),
+        new UnplugDiskRequest("web", "vdb"),
+        new ImportDisksRequest("web", "mirror", new Dictionary<string, string> { ["vda"] = "06c3fe16-5b0e-4c59-9d0b-3f6f1c2a7e41" }),
         new DepartureRequest("vm1", domain, Request),
         new AddDeviceRequest("/dev/mapper/3600a0b80002f4d2f"),
         new SpaceRequest(OvercommitPercent: 300, ReservePercent: 5, WarnPercent: 85),
