@@ -11,7 +11,8 @@ namespace OvirtSpm.Guests.Libvirt;
 /// libvirt locks a domain while its hook runs, so a hook call never waits for libvirt. A start cannot succeed without its call;
 /// every other call may be lost, which the loop repairs by asking libvirt about the domains that have attachments.
 /// </remarks>
-sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved) : ILibvirtGuests
+sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved)
+    : ILibvirtGuests
 {
     /// <summary>Exists after <c>spm libvirt setup</c>.</summary>
     public const string PoolDefinition = $"/etc/libvirt/storage/{DomainDisks.LibvirtPool}.xml";
@@ -220,84 +221,6 @@ sealed class LibvirtGuests(AttachmentService disks, ManagedDisks managed, Domain
             others.ForEach(disks.List.Remove);
         }
         Watch(guest, name ?? $"{domain}").LookAnew();
-    }
-
-    bool IsManagedByHand(DomainXml domain, IReadOnlyList<PoolDisk> found) => domain.HasOwnMonitor && !found.Any(poolDisks.IsLinked);
-
-    /// <returns>The saved domain's disk elements, with the chains that the disks have now.</returns>
-    async Task<List<string>> RestoreAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
-    {
-        disks.RefuseUnready(needsHostId: true);
-        var guest = LibvirtAddress.Of(domain.Uuid);
-        // The node may have missed the stop.
-        if (disks.List.All.FindAll(one => one.Guest == guest && !one.HasEnded) is [_, ..] own && own.TrueForAll(HasExited))
-        {
-            await EndAsync(guest, own);
-        }
-        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
-        var writable = found.Where(disk => !disk.Xml.ReadOnly).Select(disk => (Disk: disk, Top: DomainDisks.TopOf(disk, all)
-            ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
-                + $"state with 'virsh start {QemuDisk.Word(domain.Name)} --force-boot'."))).ToList();
-        await saved.RequireUnchangedAsync(domain, writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared), all);
-        return [.. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}")];
-    }
-
-    async Task PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
-    {
-        if (IsManagedByHand(domain, found))
-        {
-            // It is activated, watched and migrated by hand, and only needs protection from an outdated chain.
-            var volumes = await host.Volumes.ReadAsync();
-            found.ToList().ForEach(disk => DomainDisks.Verify(domain, disk, volumes));
-            return;
-        }
-        var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
-        disks.RefuseUnready(needsHostId: true);
-        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: !incoming);
-        if (found.GroupBy(disk => DomainDisks.Verify(domain, disk, all)[0].Uuid)
-            .FirstOrDefault(same => same.Count() > 1 && same.Any(disk => !disk.Xml.ReadOnly)) is { } twice)
-        {
-            throw Refusal.Conflict($"{string.Join(" and ", twice.Select(disk => disk.Xml.Target))} of domain '{domain.Name}' are the same "
-                + "disk. Remove one of them with 'virsh detach-disk'.");
-        }
-        saved.Begin(domain);
-        foreach (var disk in found)
-        {
-            await AttachAsync(domain, disk, all, incoming);
-        }
-        migrating.TryRemove(domain.Uuid, out _);
-        Watch(LibvirtAddress.Of(domain.Uuid), domain.Name);
-    }
-
-    async Task<Attachment> AttachAsync(DomainXml domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all, bool incoming)
-    {
-        var chain = DomainDisks.Verify(domain, disk, all);
-        var (top, layers) = (chain[0], disk.Layers.ToList());
-        if (poolDisks.IsLinked(disk))
-        {
-            DomainDisks.VerifyOptions(domain, disk, top, host.Volumes.Present(top));
-        }
-        var readOnly = disk.Xml.ReadOnly || disk.Above > 0 && top.Slot!.Role == VolumeRole.Shared;
-        var depth = disk.Names.ToList().FindIndex(name => name is (_, true));
-        var attachment = await disks.AttachAsync(
-            new AttachOrder(DiskLookup.IdOf(top, all), LibvirtAddress.Of(domain.Uuid), readOnly, incoming)
-            {
-                GuestName = domain.Name,
-                // An element that names a volume's own map would bypass the map that holds requests.
-                Route = layers[0].Type == "network" ? DataRoute.Socket
-                    : poolDisks.IsLinked(disk) || layers[0].Path.EndsWith("-spm", StringComparison.Ordinal) ? DataRoute.Managed
-                    : DataRoute.Default,
-                Link = depth < 0 ? null : (Path.GetFileName(layers[depth].Path), depth),
-            },
-            chain);
-        var paths = layers.Select(layer => layer.Path).Concat(chain.Skip(layers.Count).Select(volume => host.Links.PathOf(volume.Name)));
-        if (paths.Zip(chain).FirstOrDefault(one => host.VolumeAt(one.First) != one.Second.Uuid) is ({ } path, var volume))
-        {
-            throw DomainDisks.Outdated(
-                domain, disk, top, $"needs {path}, but this host has that volume at {host.Volumes.Present(volume).Path}");
-        }
-        Admit(chain);
-        return attachment;
     }
 
     void Admit(IEnumerable<VolumeInfo> volumes) =>

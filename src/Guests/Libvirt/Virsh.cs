@@ -1,5 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;
