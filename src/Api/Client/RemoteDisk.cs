@@ -116,7 +116,7 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
         }
         catch (Refusal refusal)
         {
-            throw new Refusal(refusal.Code, $"{name} cannot be read: {refusal.Message}");
+            throw new Refusal(refusal.Code, $"{name} cannot be read: {refusal.Message}").Because(refusal.Reason);
         }
     }
 }

@@ -36,7 +36,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds }, on);
         try
         {
-            await (running is null ? CopyStoppedAsync(node, url, progress, stop) : CopyRunningAsync(node, running, progress, stop));
+            await (running is null ? new FailoverWait([node], progress, stop).RunAsync(RestartAsync)
+                : CopyRunningAsync(node, running, progress, stop));
             Publish();
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -47,6 +48,15 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 + ", then repeat the command.");
         }
         return [.. written.Select(one => one.Reply)];
+
+        async Task<int> RestartAsync()
+        {
+            targets.ForEach(target => target.Dispose());
+            targets.Clear();
+            written.Clear();
+            await CopyStoppedAsync(node, url, progress, stop);
+            return written.Count;
+        }
     }
 
     public void Dispose()
