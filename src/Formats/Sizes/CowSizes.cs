@@ -21,7 +21,7 @@ public static class CowSizes
     private const int FragmentationFactor = 16;
     private const long LargestFragmentationBytes = 8L << 40;
 
-    /// <summary>The nominal size, which holds any unfragmented image: capacity × 1.1, for tables and bitmaps, rounded up to an extent.</summary>
+    /// <summary>The nominal size, which holds any unfragmented image: capacity × 1.1, for tables and bitmaps, in whole extents.</summary>
     public static long MaximumBytes(long capacityBytes, long extentBytes = DomainLimits.ExtentBytes)
     {
         var capacity = Checked(capacityBytes);

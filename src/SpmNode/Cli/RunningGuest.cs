@@ -103,7 +103,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         if (task.State is "cancelled" or "failed")
         {
             throw task.Error is null ? new WorkCancelledException($"task {task.Task} was cancelled. {remark}".TrimEnd())
-                : new Refusal(Enum.TryParse<RefusalCode>(task.Code, out var code) ? code : RefusalCode.Unavailable, $"{task.Error} {remark}".TrimEnd())
+                : new Refusal(Enum.TryParse<RefusalCode>(task.Code, out var code) ? code : RefusalCode.Unavailable,
+                    $"{task.Error} {remark}".TrimEnd())
                     .Because(task.Reason);
         }
         if (task.HasEnded && remark is not null)

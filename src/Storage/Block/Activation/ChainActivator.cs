@@ -267,7 +267,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     static IReadOnlyList<VolumeInfo> Chain(DomainView view, string reference) => GuestDisk.Chain(view.Find(reference), view.Find);
 
     ActivateVolumeReply Describe(ActiveVolume active, IReadOnlyList<VolumeInfo> chain, bool incoming) => new(
-        active.Volume.ToString(), active.Served.SocketPath, active.ReadOnly, active.Export.AllocatedBytes, active.MaximumBytes, active.BlockDevice,
+        active.Volume.ToString(), active.Served.SocketPath, active.ReadOnly, active.Export.AllocatedBytes, active.MaximumBytes,
+        active.BlockDevice,
         chain.Count == 1 ? [] : [.. chain.Reverse().SelectMany(Nodes)], active.IsExclusive,
         Disk([Layer(chain[0]) with { ReadOnly = active.ReadOnly && !incoming }, .. chain.Skip(1).Select(Layer)]));
 
