@@ -30,6 +30,11 @@ internal static class GhostCheck
             .SelectMany(host => MapOf(world, host).Active()).Select(entry => entry.Slot),
     ];
 
+    /// <summary>Whether the host's map lists the volume that owns a byte of the LUN.</summary>
+    public static bool IsInMap(PoolWorld world, PoolHost host, long offsetBytes) =>
+        world.Group.Find(world.Metadata.OwnerOf(offsetBytes) ?? "") is { } owner
+        && MapOf(world, host).Active().Any(entry => entry.Slot == VolumeTags.Parse(owner.Tags, out _).Slot);
+
     private static HostActivations MapOf(PoolWorld world, PoolHost host)
     {
         var place = HostActivations.Place(world.Domain.Layout, host.Id);

@@ -311,7 +311,7 @@ internal sealed class PoolHost
             _ => throw new IOException("no monitors here"), _ => null, growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, clock,
             new MonitorInstruments(meter), Log);
         var volumes = new VolumeGroupHost(
-            domain, membership, maps, activator, guestService, growth, new SimImager(world, lun), clock, world.Choice,
+            domain, membership, maps, activator, guestService, growth, new SimImager(world, this, lun), clock, world.Choice,
             new PoolCounters(), Log)
         {
             Power = new SimFence(world, this, clock),

@@ -5,7 +5,7 @@ using OvirtSpm.VolumeOps.Images;
 namespace OvirtSpm.Simulation.Pool;
 
 /// <summary>Writes one stamped sector into each new segment where the product would run qemu-img or write zeros.</summary>
-internal sealed class SimImager(PoolWorld world, SimLun lun) : IVolumeImager
+internal sealed class SimImager(PoolWorld world, PoolHost host, SimLun lun) : IVolumeImager
 {
     public IImageTool Content { get; } = new SimImageTool(world);
 
@@ -16,6 +16,11 @@ internal sealed class SimImager(PoolWorld world, SimLun lun) : IVolumeImager
 
     public async Task<IReadOnlyList<string>> DiscardAsync(IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Action<long>? done = null)
     {
+        if (mayWrite() && segments.FirstOrDefault(segment => !GhostCheck.IsInMap(world, host, segment.PvOffsetBytes)) is { } unlisted)
+        {
+            world.Fail($"C3, R13: host {host.Id} discards at byte {unlisted.PvOffsetBytes} without an entry in its activation map");
+        }
+
         // Whatever a device makes of the contents, to the extents' owner it is a write (C3).
         await FillAsync(segments, mayWrite);
         return [];
