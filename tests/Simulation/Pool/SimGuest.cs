@@ -8,6 +8,9 @@ namespace OvirtSpm.Simulation.Pool;
 internal sealed class SimGuest(PoolWorld world, PoolHost host, string volume)
 {
     private const long BlockBytes = 48L << 20;
+
+    /// <summary>R45: small images grow beyond their nominal size. If all did so up to their limit, the pool would be full.</summary>
+    private const long FragmentedBytes = 640L << 20;
     private VolumeExport? export;
     private SimProcess? life;
     private long next;
@@ -90,7 +93,8 @@ internal sealed class SimGuest(PoolWorld world, PoolHost host, string volume)
         var blocks = world.Book.Of(volume).Blocks;
         if (open is not { } write)
         {
-            next = (next + 1) % Math.Max(1, to.SizeBytes / BlockBytes);
+            var nominal = host.Activator?.Find(Guid.Parse(volume))?.NominalBytes ?? 0;
+            next = (next + 1) % Math.Max(1, Math.Min(to.SizeBytes, Math.Max(nominal, FragmentedBytes)) / BlockBytes);
             var number = world.Choice.Pick(3, "new or old block") == 0 ? world.Choice.Pick((int)next + 1, "old block") : next;
             open = write = (number * BlockBytes, world.NextVersion());
         }
