@@ -18,6 +18,7 @@ public sealed class HousekeepingTests
         await NodeCluster.AcquaintedAsync(nodes);
         string[] forget = ["host", "forget", $"host{other.HostId}", "--url", spm.Url];
         string[] set = ["domain", "set", "--io-timeout", "2", "--watchdog-timeout", "3"];
+        await NodeCluster.WaitAsync("the CA exists", async () => (await cluster.SpmAsync("access", "ca", "--url", spm.Url)).ExitCode == 0);
         await RunAsync("", "access", "add", "alice", "--role", "viewer", "--url", spm.Url);
 
         string[] trim = ["domain", "trim", "--url", other.Url];
