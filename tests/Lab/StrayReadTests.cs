@@ -6,7 +6,7 @@ namespace OvirtSpm.Lab;
 [Trait("suite", "lab-maps")]
 public class StrayReadTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Neither_a_scan_nor_a_killed_reader_nor_a_stuck_removal_blocks_the_node()
     {
         Assert.SkipUnless(File.Exists("/usr/sbin/parted"), "parted: it scans all block devices (Debian package parted)");

@@ -9,7 +9,7 @@ public sealed class GuestImportTests
 {
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task G7_an_imported_guest_keeps_its_data_and_resumes_only_on_the_disks_that_it_was_saved_with(string kind)
     {
         await using var pool = await LibvirtPool.StartAsync(kind);

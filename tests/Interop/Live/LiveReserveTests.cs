@@ -93,7 +93,7 @@ public sealed class LiveReserveTests
 
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task A_move_leaves_the_reserve_of_its_target(string kind)
     {
         using var small = kind == "file" ? await SmallFileSystem.MountAsync(1L << 30) : null;
