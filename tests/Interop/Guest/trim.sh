@@ -1,4 +1,5 @@
 #!/bin/busybox sh
+# shellcheck shell=dash
 # The init process of a Linux guest. Ten times, it fills ext4 to 90 %, deletes half of the files, trims, refills and verifies.
 b=/bin/busybox
 $b mkdir -p /proc /sys /dev /disk
@@ -7,6 +8,7 @@ $b mount -t sysfs sysfs /sys
 $b mount -t devtmpfs dev /dev
 while read -r module; do $b insmod "/modules/$module"; done < /modules/order
 try() { "$@" 2>/errors || echo "guest: failed: $*: $($b cat /errors)"; }
+# shellcheck disable=SC2016 # an awk program
 used() { $b df /disk | $b awk 'NR == 2 { print $5 + 0 }'; }
 # A file's number is its offset in the random data, so no two files are equal.
 content() { $b dd if=/random iflag=skip_bytes,count_bytes skip=$((${1##*.} * 512)) count=4M "$2" "$3" "$4"; }
