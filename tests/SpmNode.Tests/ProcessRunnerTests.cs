@@ -11,7 +11,8 @@ public sealed partial class ProcessRunnerTests
     const int Killed = 128 + Native.SIGKILL;
 
     /// HeldCommand, HoldGuard and KeeperProcess have special fork semantics; MachinesDemo passes its terminal on.
-    static readonly string[] MayStartProcesses = ["ProcessRunner.cs", "HeldCommand.cs", "HoldGuard.cs", "KeeperProcess.cs", "MachinesDemo.cs"];
+    static readonly string[] MayStartProcesses =
+        ["ProcessRunner.cs", "HeldCommand.cs", "HoldGuard.cs", "KeeperProcess.cs", "MachinesDemo.cs"];
 
     static CancellationToken Stop => TestContext.Current.CancellationToken;
 

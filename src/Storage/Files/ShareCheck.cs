@@ -59,7 +59,8 @@ static class ShareCheck
         }
         using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
         return open.Data.SizeBytes == 0 ? "its file is empty"
-            : await VolumeHeader.FaultAsync(new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume.Parent != Guid.Empty)
+            : await VolumeHeader.FaultAsync(
+                new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume.Parent != Guid.Empty)
                 ?? await TruncationAsync(storage, file);
     }
 

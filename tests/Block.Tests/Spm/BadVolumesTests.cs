@@ -127,7 +127,8 @@ public sealed class BadVolumesTests
         Assert.IsType<PoolResult.Done>(await term.Term.Worker.SubmitAsync("grow", draft => draft.Extend($"{disk}", 17)));
         var found = term.Term.Volumes.Find(disk)!;
         Assert.Contains(found.Problems, problem => problem.Kind == VolumeProblemKind.SizeMismatch
-            && problem.Text.Contains("2.12 GiB", StringComparison.Ordinal) && problem.Text.Contains("than 2 GiB", StringComparison.Ordinal));
+            && problem.Text.Contains("2.12 GiB", StringComparison.Ordinal)
+            && problem.Text.Contains("than 2 GiB", StringComparison.Ordinal));
         var refused = await Assert.ThrowsAsync<Refusal>(
             () => term.Extension.ExtendAsync(new ExtendVolumeRequest(3L << 30, null, null, null) { Volume = $"{disk}" }));
         Assert.Contains("at most", refused.Message, StringComparison.Ordinal);

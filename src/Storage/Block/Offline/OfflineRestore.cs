@@ -40,7 +40,8 @@ static class OfflineRestore
             await use.RefuseNewcomersAsync(What, spm.Membership.Identity.HostId);
             var text = await ChooseAsync(domain, kept, acceptsLoss, ports);
             using var entry = fence.Enter();
-            return await MetadataStore.RestoreAsync([lun.Metadata], text, fence, ports.WallClock, spm.Membership.Identity.Name, othersElsewhere: true) switch
+            return await MetadataStore.RestoreAsync(
+                [lun.Metadata], text, fence, ports.WallClock, spm.Membership.Identity.Name, othersElsewhere: true) switch
             {
                 TakeOverOutcome.TakenOver taken => new Led<VolumeGroup>.Done(taken.Group),
                 TakeOverOutcome.EpochNotAbove not => new Led<VolumeGroup>.EpochNotAbove(not.EpochOnDisk),
