@@ -17,7 +17,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
             return;
         }
         var all = await host.Volumes.ReadAsync();
-        var domain = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
+        var domain = await Virsh.CurrentAsync(request.Domain ?? "");
         var tops = (request.Volumes ?? throw Refusal.Invalid("'volumes' is missing.")).ToDictionary(
             one => one.Key, one => GuestDisk.Usable(DiskLookup.Find(one.Value ?? "", all), readOnly: false, all));
         var pairs = domain.Disks.Where(disk => disk.Layers.Count > 0 && tops.ContainsKey(disk.Target))
@@ -81,7 +81,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
         var before = await Virsh.DefinitionAsync(domain.Uuid);
         await editor.RedefineAsync(domain.Uuid, tops, all);
         // A guest that started just before the new definition is writing to the old files.
-        if (DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{domain.Uuid}")) is { IsRunning: true } started
+        if (await Virsh.CurrentAsync($"{domain.Uuid}") is { IsRunning: true } started
             && started.Disks.Any(disk => tops.ContainsKey(disk.Target) && host.VolumeAt(disk.Layers[0].Path) is null))
         {
             await Virsh.DefineAsync(before);

@@ -16,7 +16,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     {
         var all = await host.Volumes.ReadAsync();
         var top = GuestDisk.Usable(DiskLookup.Find(request.Disk ?? "", all), request.ReadOnly || request.Cdrom, all);
-        var live = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
+        var live = await Virsh.CurrentAsync(request.Domain ?? "");
         var stored = await StoredAsync(live.Uuid);
         DomainDisk? Same(DomainXml? domain) =>
             domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid)?.Xml;
@@ -55,7 +55,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request)
     {
         var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
-        var live = DomainXml.Parse(await Virsh.RunAsync("dumpxml", request.Domain ?? ""));
+        var live = await Virsh.CurrentAsync(request.Domain ?? "");
         var stored = await StoredAsync(live.Uuid);
         var isTarget = live.Disks.Concat(stored?.Disks ?? []).Any(disk => disk.Target == reference)
             && all.All(one => one.Alias != reference);
@@ -79,7 +79,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             await RemoveAsync(plugged.Xml, "--live");
             // libvirt reports success after 5 s, whether or not the guest has reacted.
-            if (In(DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{live.Uuid}"))) is not null)
+            if (In(await Virsh.CurrentAsync($"{live.Uuid}")) is not null)
             {
                 throw Refusal.Conflict($"the guest has not released {plugged.Xml.Target} yet. The disk was removed from its definition, "
                     + "and is detached when the guest releases it or stops.");

@@ -23,6 +23,9 @@ static class Virsh
     public static async Task<bool> HasManagedSaveAsync(Guid domain) =>
         (await CallAsync("list", "--all", "--with-managed-save", "--uuid")).Contains($"{domain}", StringComparison.Ordinal);
 
+    /// <summary>The XML of the running guest, or the definition of a stopped one.</summary>
+    public static async Task<DomainXml> CurrentAsync(string domain) => DomainXml.Parse(await RunAsync("dumpxml", domain));
+
     /// <summary>Includes the passwords, so that it can be defined again.</summary>
     public static async Task<DomainXml> DefinitionAsync(Guid domain) =>
         DomainXml.Parse(await RunAsync("dumpxml", $"{domain}", "--inactive", "--security-info"));

@@ -55,7 +55,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         return [.. resumed, .. await SettleAsync(disks)];
     }
 
-    async Task<DomainXml> ReadAsync() => DomainXml.Parse(await Virsh.RunAsync("dumpxml", uuid));
+    Task<DomainXml> ReadAsync() => Virsh.CurrentAsync(uuid);
 
     string AliasOf(string target) => $"{string.Concat(guest.Name.Replace('@', '_').EnumerateRunes().Take(40))}-{target}";
 

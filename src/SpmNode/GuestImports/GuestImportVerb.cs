@@ -20,7 +20,7 @@ static class GuestImportVerb
             {
                 throw Refusal.Invalid("a guest is imported through the node of its own host. Run the command there, without --url.");
             }
-            var domain = DomainXml.Parse(await Virsh.RunAsync("dumpxml", parsed.GetValue(guest)!.Trim()));
+            var domain = await Virsh.CurrentAsync(parsed.GetValue(guest)!.Trim());
             using var alone = Lock(domain);
             var (import, asJson) = (new GuestImport(node, domain, stop), parsed.GetValue(json));
             var disks = await TerminalProgress.RunAsync("importing", asJson, import.RunAsync);
