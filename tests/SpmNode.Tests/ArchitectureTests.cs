@@ -37,7 +37,8 @@ public partial class ArchitectureTests
     [
         "src/Node/Roles/", "src/Node/Hosting/HostNode.cs", "src/Guests/GuestService.cs", "src/Guests/GuestPauses.cs",
         "src/Guests/GrowthRefusals.cs", "src/Guests/ResumeBehaviors.cs", "src/Guests/WaitingGuests.cs", "src/DataPath/VolumeLease.cs",
-        "src/Storage/Block/Activation/VolumeActivator.cs", "src/Storage/Block/Activation/VolumeActivator.Exclusive.cs",
+        "src/Node/Hosting/LeaderState.cs", "src/Storage/Block/Activation/Volume", "src/Storage/Block/Activation/ExclusiveLeases.cs",
+        "src/Storage/Block/Activation/ActiveVolumes.cs", "src/Storage/Block/Activation/SegmentLoader.cs",
         "src/Storage/Block/Hosting/VolumeGrowth.cs", "src/Storage/Block/Hosting/StorageProbe.cs", "src/Storage/Files/Hosting/FileProbe.cs",
         "src/Storage/Local/Hosting/LocalProbe.cs",
     ];

@@ -1,8 +1,5 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Roles;
 using OvirtSpm.VolumeOps;
@@ -11,16 +8,12 @@ using OvirtSpm.VolumeOps.Terms;
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>One node: holds its host id, plays its role, keeps its volumes served, through every loss and return of the lease.</summary>
-sealed class HostNode(Membership membership, IHostedPool volumes, GuestService guests, TimeProvider clock, ILogger log)
+sealed class HostNode(Membership membership, LeaderState leader, IHostedPool volumes, GuestService guests, TimeProvider clock, ILogger log)
 {
     static readonly TimeSpan RejoinPause = TimeSpan.FromSeconds(1);
     static readonly TimeSpan TendingPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>A hand-over takes a fifth of this.</summary>
-    static readonly TimeSpan HandOverPatience = TimeSpan.FromSeconds(1);
-
     readonly Lock gate = new();
-    volatile SpmRole? role;
     ILeadingPool? verbs;
     ITerm? verbsOfTerm;
     SeenHosts? hosts;
@@ -62,32 +55,19 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
     /// <summary>Ways to this node by which anybody may do everything.</summary>
     public IReadOnlyList<string> Openings { get; init; } = [];
 
-    /// <summary>Where the SPM is when it is another host.</summary>
-    public LeaderSearch Spm => field ??= new LeaderSearch(membership, clock, Address);
+    public LeaderState Leader => leader;
 
     /// <summary>Null where there is no address.</summary>
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
     /// <summary>People on other machines; null where they are not answered.</summary>
-    public AuthorityKeeper? People { get; set; }
+    public AuthorityKeeper? People { get; init; }
 
     /// <summary>R26.</summary>
-    public SleepGate Sleep { get; } = new();
+    public SleepGate Sleep { get; init; } = new();
 
     /// <summary>Who closes it; null when nobody does.</summary>
-    public SleepWatch? SleepWatch { get; set; }
-
-    /// <summary>Null where no work is done on running guests.</summary>
-    public TaskRecovery? LiveWork { get; set; }
-
-    /// <summary>Null where no manager attaches disks.</summary>
-    public ManagedDisks? Attachments { get; set; }
-
-    /// <inheritdoc cref="Attachments"/>
-    public LibvirtGuests? Libvirt { get; set; }
-
-    /// <inheritdoc cref="Attachments"/>
-    public IdleAttachments? IdleAttachments { get; set; }
+    public SleepWatch? SleepWatch { get; init; }
 
     /// <summary>The guests of a former life are watched again.</summary>
     public bool HasGuests { get; private set; }
@@ -102,18 +82,12 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
 
     public Task DelayAsync(TimeSpan time) => Task.Delay(time, clock);
 
-    public RoleName Role => role?.Role ?? RoleName.Joining;
+    public RoleName Role => leader.Role?.Role ?? RoleName.Joining;
 
-    public SpmRole? SpmRole => role;
+    public SpmRole? SpmRole => leader.Role;
 
-    /// <summary>The verbs of the term that lasts now, null unless this node is SPM under a deadline that holds.</summary>
-    public ILeadingPool? Pool
-    {
-        get
-        {
-            return role?.Term is { } term && term.Fence.MayWrite() ? PoolOf(term) : null;
-        }
-    }
+    /// <inheritdoc cref="LeaderState.Pool"/>
+    public ILeadingPool? Pool => leader.Pool;
 
     ILeadingPool PoolOf(ITerm term)
     {
@@ -167,7 +141,7 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
         var first = true;
         log.Say($"acquiring host id {membership.Identity.HostId}: {membership.Ground.Timing.JoinFree.TotalSeconds:0} s; "
             + $"up to {membership.Ground.Timing.JoinHeld.TotalSeconds:0} s if another node did not release it");
-        var moves = new MoveWatch(membership, volumes, clock, () => role?.Term is not null);
+        var moves = new MoveWatch(membership, volumes, clock, () => leader.Role?.Term is not null);
         while (!stop.IsCancellationRequested)
         {
             await moves.RefuseMovedAsync();
@@ -274,13 +248,14 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
         using var renewing = new CancellationTokenSource();
         var lost = moves.RenewAsync(membership.Keeper!, renewing);
         var succession = Peers is { } peers ? new Succession(membership, peers, clock) : null;
-        role = new SpmRole(volumes, membership, clock, log, succession, Health)
+        var role = new SpmRole(volumes, membership, clock, log, succession, Health)
         {
             Recover = (term, ended) => PoolOf(term).RecoverAsync(ended),
             Sleep = Sleep,
             History = History,
             Network = Network,
         };
+        leader.Join(role, PoolOf);
         using var serving = new CancellationTokenSource();
         var clearing = TendAsync(serving.Token);
         await role.RunAsync(lost, stop);
@@ -321,7 +296,7 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
 
     void LookForHosts()
     {
-        if (role?.Term is null)
+        if (leader.Role?.Term is null)
         {
             hosts?.Forget();
             return;
@@ -331,31 +306,4 @@ sealed class HostNode(Membership membership, IHostedPool volumes, GuestService g
     }
 
     Task PauseAsync(TimeSpan pause, CancellationToken stop) => Pause.ForAsync(pause, clock, stop);
-
-    /// <summary>As <see cref="Leader"/>, but waits for the end of a hand-over: whoever asks then is sent to the next SPM instead of being refused.</summary>
-    public async Task<LeaderRoute> LeaderSoonAsync()
-    {
-        var started = clock.GetTimestamp();
-        while (true)
-        {
-            var look = role?.NextLook;
-            var route = Leader();
-            var left = HandOverPatience - clock.GetElapsedTime(started);
-            if (route is not LeaderRoute.Nobody { Soon: true } || look is null || left <= TimeSpan.Zero)
-            {
-                return route;
-            }
-            await Task.WhenAny(look, Task.Delay(left, clock));
-        }
-    }
-
-    /// <summary>Where the SPM of now is, as far as the lease and the host records tell.</summary>
-    public LeaderRoute Leader()
-    {
-        if (Pool is { } here)
-        {
-            return new LeaderRoute.Here(here);
-        }
-        return Spm.Route(role);
-    }
 }

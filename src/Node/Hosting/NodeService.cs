@@ -23,7 +23,10 @@ sealed class NodeService : INodeService
     /// <param name="ids">For work whose caller numbers nothing.</param>
     /// <param name="history">Events on their way; null where none are kept.</param>
     /// <param name="hooks">Told of what this node changes; null where nobody is.</param>
-    public NodeService(HostNode node, GrowthRefusals? refused, Func<string> metrics, RequestIds ids, HistoryQueue? history = null, PoolHooks? hooks = null)
+    /// <param name="guestOperations">Creates the guest services, which send their own requests through this instance.</param>
+    public NodeService(
+        HostNode node, GrowthRefusals? refused, Func<string> metrics, RequestIds ids, HistoryQueue? history = null, PoolHooks? hooks = null,
+        Func<INodeService, GuestOperations>? guestOperations = null)
     {
         this.hooks = hooks ?? PoolHooks.None;
         (this.node, this.refused, this.metrics) = (node, refused, metrics);
@@ -36,6 +39,7 @@ sealed class NodeService : INodeService
             // Strangers may ask this: they do not make the node read.
             .On((AuthorityRequest _) => Task.FromResult(node.People?.Trusted ?? throw Refusal.Unavailable(
                 "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
+        GuestOperations = guestOperations?.Invoke(this);
     }
 
     IControlArea Ground => node.Ground;
@@ -44,11 +48,13 @@ sealed class NodeService : INodeService
 
     public ITaskService Tasks => tasks;
 
-    public IGuestTasks? GuestTasks { get; init; }
+    public GuestOperations? GuestOperations { get; }
 
-    public IAttachments? Attachments => node.Attachments;
+    public IGuestTasks? GuestTasks => GuestOperations?.Tasks;
 
-    public ILibvirtGuests? Libvirt => node.Libvirt;
+    public IAttachments? Attachments => GuestOperations?.Attachments;
+
+    public ILibvirtGuests? Libvirt => GuestOperations?.Libvirt;
 
     public IDiskTransfers Transfers { get; }
 
@@ -60,10 +66,10 @@ sealed class NodeService : INodeService
     {
         var seen = node.SpmRole?.Leader;
         var record = seen is { OwnerId: > 0 } ? node.Membership.RecordOf(seen.OwnerId, seen.Generation) : null;
-        var (term, silence) = (node.SpmRole?.Term, node.Spm.SilenceOf(seen));
+        var (term, silence) = (node.SpmRole?.Term, node.Leader.Search.SilenceOf(seen));
         var margin = node.Membership.Keeper?.Deadline.Margin.TotalSeconds ?? double.NegativeInfinity;
         var space = node.Pool?.Space();
-        var warnings = NodeWarnings.Of(node, refused, space);
+        var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Attachments.Warnings ?? []);
         return new StatusReply(
             Ground.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name, node.Role.ToString().ToLowerInvariant(),
             node.Membership.Keeper?.Generation, term?.Fence.Epoch, Math.Round(Math.Max(margin, 0), 3),
@@ -115,7 +121,9 @@ sealed class NodeService : INodeService
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
     {
         Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
-        return hooks.ActivateAsync(reference, this, IsActive, () => node.LiveWork?.ActivateAsync(reference, OnceAsync) ?? OnceAsync(), CancellationToken.None);
+        return hooks.ActivateAsync(
+            reference, this, IsActive, () => GuestOperations?.Recovery.ActivateAsync(reference, OnceAsync) ?? OnceAsync(),
+            CancellationToken.None);
     }
 
     public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>
@@ -145,7 +153,7 @@ sealed class NodeService : INodeService
         {
             return null;
         }
-        return await node.LeaderSoonAsync() switch
+        return await node.Leader.RouteAfterHandOverAsync() switch
         {
             LeaderRoute.Here => null,
             LeaderRoute.There there => there.Url,

@@ -11,7 +11,8 @@ static class NodeWarnings
 
     /// <param name="refused">What this host's guests did not get.</param>
     /// <param name="space">The SPM's.</param>
-    public static IReadOnlyList<WarningReply> Of(HostNode node, GrowthRefusals? refused, PoolSpace? space)
+    public static IReadOnlyList<WarningReply> Of(
+        HostNode node, GrowthRefusals? refused, PoolSpace? space, IEnumerable<WarningReply> ofAttachments)
     {
         var warnings = new List<WarningReply>();
         var (watchdog, hungry) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
@@ -45,10 +46,10 @@ static class NodeWarnings
                 + "check the network between the two");
         }
         hungry.ToList().ForEach(guest => Add(Bad, guest));
-        Add(Bad, hungry.Count == 0 ? node.Spm.Problem(node.SpmRole?.Leader) : null);
+        Add(Bad, hungry.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
         Add(Note, node.People?.Problem);
         warnings.AddRange(node.Volumes.Warnings);
-        warnings.AddRange(node.Attachments?.Warnings ?? []);
+        warnings.AddRange(ofAttachments);
         node.Guests.PauseWarnings.ToList().ForEach(paused => Add(Bad, paused));
         foreach (var (asked, watch) in node.Guests.Watches())
         {

@@ -18,7 +18,7 @@ interface IDomainRuntime : IAsyncDisposable
     INodeService Service { get; }
 
     /// <summary>Loops that run until <see cref="RunAsync"/> has returned.</summary>
-    IEnumerable<Func<CancellationToken, Task>> Background => [];
+    IReadOnlyList<BackgroundLoop> Background => [];
 
     /// <summary>Null where there are no other hosts.</summary>
     PoolPeers? Peers => null;

@@ -42,8 +42,8 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
     /// <summary>Follows the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 
-    /// <summary>Runs until the node has stopped.</summary>
-    public Func<CancellationToken, Task> Background { get; init; } = _ => Task.CompletedTask;
+    /// <summary>Loops that run until the node has stopped.</summary>
+    public IReadOnlyList<BackgroundLoop> Background { get; init; } = [];
 
     /// <summary>A volume's path, for hooks; null where a volume has none until it is active.</summary>
     public Func<VolumeReply, Task<string?>>? PathOf { get; init; }

@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace OvirtSpm.Node.Mesh;
 
 /// <summary>Keeps this host in the mesh: does what <see cref="MeshStep"/> says, and begins anew with each life of the host id.</summary>
-sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directory, Func<INodeService> node, TimeProvider clock, ILogger log) : IAsyncDisposable
+sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directory, TimeProvider clock, ILogger log)
+    : IAsyncDisposable
 {
     /// <summary>A system that has to begin anew again and again does so ever more rarely: each time costs, and messages go over HTTP meanwhile.</summary>
     static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
@@ -24,7 +25,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     /// <summary>One look, and what follows from it; called twice a second.</summary>
     /// <returns>True when others have to be told a new place for messages.</returns>
-    public async Task<bool> StepAsync()
+    public async Task<bool> StepAsync(INodeService node)
     {
         if (directory.Self is not { } self)
         {
@@ -36,7 +37,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         }
         if (system is not { } now)
         {
-            return Now >= nextBegin && Begin(self);
+            return Now >= nextBegin && Begin(self, node);
         }
         switch (MeshStep.Next(Look(now, self)))
         {
@@ -51,7 +52,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
             case MeshStep.BeginAnew(var why):
                 log.Say($"host messaging is restarting: {why}");
                 await EndAsync(now);
-                return Now >= nextBegin && Begin(self);
+                return Now >= nextBegin && Begin(self, node);
             case MeshStep.Stay when now.Place == MeshPlace.Inside && strayedSince is null && Now - began > LongestPause:
                 pause = TimeSpan.Zero;
                 break;
@@ -74,20 +75,20 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     }
 
     /// <exception cref="IOException">There is no port to be had; tried again later.</exception>
-    bool Begin(HostGeneration self)
+    bool Begin(HostGeneration self, INodeService node)
     {
         (began, pause) = (Now, pause == TimeSpan.Zero ? FirstPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, LongestPause.Ticks)));
         nextBegin = began + pause;
         try
         {
-            system = MeshSystem.Start(settings with { Port = port }, self, key, directory, node(), log);
+            system = MeshSystem.Start(settings with { Port = port }, self, key, directory, node, log);
         }
         catch (IOException taken) when (port != 0)
         {
             // The others read the port on the LUN, so any will do where no firewall stands between.
             log.Warn($"host messaging cannot bind port {port}: {taken.Message.TrimEnd('.')}. The kernel chooses another one.");
             port = 0;
-            return Begin(self);
+            return Begin(self, node);
         }
         if (port != system.Port)
         {

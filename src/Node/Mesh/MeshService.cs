@@ -54,13 +54,13 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
 
     TimeSpan Time => clock.GetElapsedTime(0);
 
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(INodeService node, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
             try
             {
-                await StepAsync();
+                await StepAsync(node);
                 failure = null;
             }
             catch (Exception failed)
@@ -78,7 +78,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
 
     public ValueTask DisposeAsync() => mesh?.DisposeAsync() ?? default;
 
-    async Task StepAsync()
+    async Task StepAsync(INodeService node)
     {
         if (IsReadingDue() && await directory.RefreshAsync())
         {
@@ -105,7 +105,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             await directory.PublishAsync(key.Hash, "", 0, 0, key.NextHash);
             isTold = true;
         }
-        isTold &= mesh is null || !await mesh.StepAsync();
+        isTold &= mesh is null || !await mesh.StepAsync(node);
         if (mesh?.System is not { } system)
         {
             Forget();

@@ -14,6 +14,4 @@ interface IPeerMessages : INetworkSight
 
     /// <summary>Gives this host a new key. Ends when it is shown, up to half a minute later.</summary>
     Task RekeyAsync();
-
-    Task RunAsync(CancellationToken stop);
 }

@@ -20,7 +20,7 @@ namespace OvirtSpm.Node.Startup;
 static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
-    public static (HostNode Node, INodeService Service, KindParts Kind) CreateNode(
+    public static (HostNode Node, NodeService Service, KindParts Kind, IReadOnlyList<BackgroundLoop> Background) CreateNode(
         NodeServices services, IControlArea ground, Func<NodeParts, KindParts> kind)
     {
         var (options, address, metrics, page, log) =
@@ -33,59 +33,74 @@ static class NodeComposition
         var membership = new Membership(ground, identity, ground.Timing, ThisHost.BootClock, ThisHost.Choice, guard: enforcer);
         var sockets = SocketPlace.Of(options, ground.Uuid);
         var guestGroup = NodeParts.PrepareSockets(options, sockets);
-        HostNode? node = null;
-        INodeService? answering = null;
-        var peers = PeerMessages.Create(options, ground, membership, address, () => node!.SpmRole, () => answering!, metrics, log);
+        var leader = new LeaderState(membership, ThisHost.BootClock, address);
+        var peers = PeerMessages.Create(options, ground, membership, address, () => leader.Role, metrics, log);
         var events = new EventArea(ground);
         var history = new HistoryQueue(
-            identity, () => node!.SpmRole?.Term?.Fence, () => node!.Leader(), peers.Events, fence => new TermHistory(new EventStore(events, fence)), ThisHost.BootClock)
+            identity, () => leader.Role?.Term?.Fence, leader.Route, peers.Events, fence => new TermHistory(new EventStore(events, fence)),
+            ThisHost.BootClock)
         {
             OnNoted = metrics.Noted, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn(
                 $"the pool's event log cannot be written at the moment: {why}"),
         };
-        var common = new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, () => node!.Leader(), log);
+        var common = new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, leader.Route, log);
         var parts = kind(common);
-        node = new HostNode(membership, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
+        var sleepGate = new SleepGate();
+        var sleepWatch = Sleep(options, ground, sleepGate, log);
+        var authority = KeepAuthority(common, leader, address);
+        var node = new HostNode(membership, leader, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
             Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history,
             Openings = [.. Openings(options)],
-            DataPath = parts.DataPath,
+            DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, People = authority,
         };
-        node.SleepWatch = Sleep(options, ground, node.Sleep, log);
         metrics.Readings = () => Read(node);
-        node.People = KeepAuthority(options, ground, node, peers.Members, address, log);
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
+        var service = new NodeService(
+            node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history, hooks,
+            self => CreateGuestOperations(common, node, self, hooks))
+        {
+            Backups = new BackupAges(options.State, ground.Uuid, metrics.Meter, ThisHost.BootClock),
+        };
+        BackgroundLoop[] sleep = sleepWatch is null ? [] : [new("sleep monitoring", sleepWatch.RunAsync)];
+        return (node, service, parts,
+        [
+            .. parts.Background, .. sleep,
+            new("host messaging", stop => peers.RunAsync(service, stop)), new("certificate authority", authority.RunAsync),
+        ]);
+    }
+
+    static GuestOperations CreateGuestOperations(NodeParts common, HostNode node, INodeService service, PoolHooks hooks)
+    {
+        var (options, sockets, log) = (common.Options, common.Sockets, common.Log);
         var live = new LiveHost(
-            membership, parts.Volumes.Layers, () => parts.Volumes.Active, parts.Guests, () => answering!, node.Leader,
-            new MemberClients(TimeSpan.FromSeconds(30), peers.Members, options.InsecureListen), path =>
-                new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
+            node.Membership, node.Volumes.Layers, () => node.Volumes.Active, node.Guests, () => service, common.Leader,
+            new MemberClients(TimeSpan.FromSeconds(30), common.Peers.Members, options.InsecureListen),
+            path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
         {
             Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks,
         };
-        var tasks = new GuestTasks(live, ThisHost.IsHere, ended => history.Note(NodeEvents.Of(ended)));
-        node.LiveWork = new TaskRecovery(live, tasks, () => node.HasGuests);
+        var tasks = new GuestTasks(live, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
-        node.Attachments = new ManagedDisks(attachments);
-        node.Libvirt = new LibvirtGuests(
-            attachments, node.Attachments, new DomainDisks(common.Links, ground.Uuid, sockets),
+        var disks = new ManagedDisks(attachments);
+        var libvirt = new LibvirtGuests(
+            attachments, disks, new DomainDisks(common.Links, node.Ground.Uuid, sockets),
             new SavedGuests(live, Path.Combine(Path.GetFullPath(options.State), "saved")));
-        node.IdleAttachments = new IdleAttachments(attachments, node.Libvirt, NodeUnit.IsHostStopping);
-        live.Settled = node.Libvirt.RestoreDefinitionAsync;
-        answering = new NodeService(
-            node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history,
-            hooks) { GuestTasks = tasks, Backups = new BackupAges(options.State, ground.Uuid, metrics.Meter, ThisHost.BootClock) };
-        return (node, answering, parts);
+        live.Settled = libvirt.RestoreDefinitionAsync;
+        return new GuestOperations(
+            tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
+            new IdleAttachments(attachments, libvirt, NodeUnit.IsHostStopping));
     }
 
-    static AuthorityKeeper KeepAuthority(
-        NodeOptions options, IControlArea ground, HostNode node, IMembers members, NodeAddress address, ILogger log)
+    static AuthorityKeeper KeepAuthority(NodeParts common, LeaderState leader, NodeAddress address)
     {
-        var keys = new AuthorityKeys(members, node.Membership);
+        var (options, ground, log) = (common.Options, common.Membership.Ground, common.Log);
+        var keys = new AuthorityKeys(common.Peers.Members, common.Membership);
         var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
         // What cannot be used is refused now, not when somebody connects.
         _ = instead?.Context;
         return new AuthorityKeeper(
-            ground, options.State, () => node.Pool, keys.AskAsync,
+            ground, options.State, () => leader.Pool, keys.AskAsync,
             () => ThisHost.CertificateNames(options.Name!, address.Url),
             ThisHost.BootClock, log) { Instead = instead };
     }

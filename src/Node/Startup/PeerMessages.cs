@@ -30,9 +30,9 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public string? TlsOf(int host, ulong generation) => mesh.TlsOf(new HostGeneration(host, generation));
 
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(INodeService node, CancellationToken stop)
     {
-        var running = mesh.RunAsync(stop);
+        var running = mesh.RunAsync(node, stop);
         await Task.Delay(System.Threading.Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // The node has ended: neither storage that does not answer nor a good-bye keeps its process.
         await Task.WhenAny(EndAsync(), Task.Delay(Timeout, CancellationToken.None));
@@ -45,7 +45,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     }
 
     public static PeerMessages Create(
-        NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role, Func<INodeService> node,
+        NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role,
         NodeMetrics metrics, ILogger log)
     {
         // Hosts know each other by their keys, whichever way they ask.
@@ -55,7 +55,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         var members = new MemberKeys(key, directory, new RefusedPeers(metrics, ThisHost.BootClock, log).Note);
         var http = new HttpClusterTransport(Timeout, address, members, options.InsecureListen) { Sent = () => metrics.Asked("http") };
         var settings = options.Messages == "http" ? null : SettingsOf(options, address);
-        var mesh = settings is null ? null : new MeshNode(settings, key, directory, node, ThisHost.BootClock, log);
+        var mesh = settings is null ? null : new MeshNode(settings, key, directory, ThisHost.BootClock, log);
         var service = new MeshService(mesh, directory, settings?.Told ?? "", key, new RolePace(ground.Timing.IoTimeout).Records, ThisHost.BootClock, log);
         if (mesh is null)
         {

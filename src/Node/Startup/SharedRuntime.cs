@@ -10,13 +10,14 @@ sealed class SharedRuntime : IDomainRuntime
     readonly IControlArea area;
     readonly NodeServices services;
     readonly HostNode node;
+    readonly NodeService service;
     readonly KindParts kind;
     readonly IDisposable? guard;
 
     SharedRuntime(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)
     {
         (this.area, this.services) = (area, services);
-        (node, Service, kind) = NodeComposition.CreateNode(services, area, parts);
+        (node, service, kind, Background) = NodeComposition.CreateNode(services, area, parts);
         guard = kind.Guard();
         Peers = node.Messages?.Members is { } members
             ? new(members, new Forwarder(members, Service.Status), node.People, new OtherHosts(members, services.Options.InsecureListen))
@@ -25,15 +26,11 @@ sealed class SharedRuntime : IDomainRuntime
 
     public Guid Uuid => area.Uuid;
 
-    public INodeService Service { get; }
+    public INodeService Service => service;
 
     public PoolPeers? Peers { get; }
 
-    public IEnumerable<Func<CancellationToken, Task>> Background =>
-    [
-        kind.Background, ended => node.SleepWatch?.RunAsync(ended) ?? Task.CompletedTask,
-        ended => node.Messages?.RunAsync(ended) ?? Task.CompletedTask, ended => node.People?.RunAsync(ended) ?? Task.CompletedTask,
-    ];
+    public IReadOnlyList<BackgroundLoop> Background { get; }
 
     /// <param name="area">Owned by the result.</param>
     public static async Task<SharedRuntime> CreateAsync(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)
@@ -71,13 +68,14 @@ sealed class SharedRuntime : IDomainRuntime
     public async Task RunAsync(Action ready, CancellationToken stop)
     {
         using var ending = new CancellationTokenSource();
-        _ = node.LiveWork?.RunAsync(ending.Token);
-        _ = node.Attachments?.RunAsync(ending.Token);
-        _ = node.Libvirt?.RunAsync(ending.Token);
+        foreach (var loop in service.GuestOperations?.Background ?? [])
+        {
+            _ = loop.RunAsync(ending.Token);
+        }
         var running = node.RunAsync(ready, ending.Token);
         if (await Task.WhenAny(running, Task.Delay(Timeout.InfiniteTimeSpan, ThisHost.BootClock, stop)) != running)
         {
-            await (node.IdleAttachments?.ReleaseAsync() ?? Task.CompletedTask);
+            await (service.GuestOperations?.Idle.ReleaseAsync() ?? Task.CompletedTask);
         }
         ending.Cancel();
         await running;

@@ -2,7 +2,7 @@ namespace OvirtSpm.Storage.Files;
 
 /// <summary>Deletes a volume: one rename into the workshop takes it away (F1), then its files go.</summary>
 /// <remarks>Files of others in the same folder stay, and the folder with them.</remarks>
-sealed class FileRemoval(FileTerm term, Func<FileWork> work)
+sealed class FileRemoval(FileTerm term, FileWork work)
 {
     /// <summary>The text first: with it the volume is gone. The disk last: what is left has it, and is found by it.</summary>
     static readonly string[] suffixes = [VolumeText.Suffix, FileCatalogue.LeaseSuffix, ""];
@@ -10,7 +10,7 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
     /// <param name="wipe">Overwrite it with zeros before its space is free.</param>
     public async Task<DeleteVolumeReply> DeleteAsync(VolumeInfo volume, RequestId? id = null, bool wipe = false, IProgress<double>? progress = null)
     {
-        if (work().ChildrenOf(volume) is [var child, ..])
+        if (work.ChildrenOf(volume) is [var child, ..])
         {
             throw Refusal.Conflict($"volume {volume.Name} is the parent of {child.Name}; delete that one first.");
         }
@@ -20,7 +20,7 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
                 $"cannot delete volume {volume.Name}: {string.Join("; ", volume.Problems.Select(problem => problem.Text))}.");
         }
         await SpaceReserve.AdjustAsync(term.Share);
-        await using var hold = await work().HoldAsync([volume]);
+        await using var hold = await work.HoldAsync([volume]);
         var operation = await term.BeginAsync(wipe ? OperationKind.RemoveWiped : OperationKind.Remove, id, volume.Uuid);
         OperationOutcome? outcome = OperationOutcome.Undone;
         try
@@ -45,9 +45,9 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
         {
             if (outcome == OperationOutcome.Done || (outcome is not null && term.Fence.MayWrite()))
             {
-                work().End(operation, outcome.Value);
+                work.End(operation, outcome.Value);
             }
-            work().Leave(operation);
+            work.Leave(operation);
         }
     }
 
@@ -56,10 +56,10 @@ sealed class FileRemoval(FileTerm term, Func<FileWork> work)
     {
         try
         {
-            await new ImageLabels(work()).ChildLeftAsync(volume.Parent);
+            await new ImageLabels(work).ChildLeftAsync(volume.Parent);
             if (term.Volumes.File(volume.Parent) is { Info.Slot.Role: VolumeRole.Leaf } top)
             {
-                await work().Protection.LiftAsync(top);
+                await work.Protection.LiftAsync(top);
             }
             return true;
         }

@@ -19,8 +19,8 @@ sealed class FileStoragePool : LeadingPool
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.membership) = (term, membership);
-        removal = new FileRemoval(term, () => work!);
-        work = new FileWork(term, space, uses, membership, clock) { Remove = volume => removal.DeleteAsync(volume) };
+        work = new FileWork(term, space, uses, membership, clock) { Remove = RemoveAsync };
+        removal = new FileRemoval(term, work);
         disks = new DiskRemoval(work, (volume, asked, id, progress) => removal.DeleteAsync(volume, id, asked.Wipe, progress));
         creation = new FileCreation(term, work, imager, choice, clock);
         var images = new ImageChanges(work, imager, GrowthPolicy.Default);
@@ -123,4 +123,6 @@ sealed class FileStoragePool : LeadingPool
     }
 
     protected override VolumeReply Describe(VolumeInfo volume) => new FileView(term.Volumes.All).Describe(volume, []);
+
+    Task RemoveAsync(VolumeInfo volume) => removal.DeleteAsync(volume);
 }

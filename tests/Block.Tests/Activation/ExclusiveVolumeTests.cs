@@ -114,7 +114,7 @@ public sealed class ExclusiveVolumeTests
         var slot = (await killed.Activator.ActivateAsync(volume, readOnly: false, exclusive: true)).Slot;
 
         var after = await TestHost.JoinAsync(lun, 2);
-        await after.Activator.RestoreAsync();
+        await after.Activator.Restorer.RestoreAsync();
         Assert.Empty(after.Activator.Active);
         Assert.Contains("was active exclusively", Assert.Single(after.Log), StringComparison.Ordinal);
         Assert.Single(await after.Maps.AdoptAsync(after.Membership.Generation));
@@ -123,7 +123,7 @@ public sealed class ExclusiveVolumeTests
 
         // Active without its lease now, it is served again after the next kill.
         var third = await TestHost.JoinAsync(lun, 2);
-        await third.Activator.RestoreAsync();
+        await third.Activator.Restorer.RestoreAsync();
         Assert.False(Assert.Single(third.Activator.Active).IsExclusive);
     }
 
@@ -134,7 +134,7 @@ public sealed class ExclusiveVolumeTests
         var host = await TestHost.JoinAsync(lun, 2);
         var slot = (await host.Activator.ActivateAsync(volume, readOnly: false, exclusive: true)).Slot;
         var kept = (await host.Activator.ActivateAsync(other, readOnly: false)).Slot;
-        await host.Activator.CloseAsync();
+        await host.Activator.Shutdown.CloseAsync();
         Assert.Equal([kept], (await host.Maps.ReadOwnAsync()).Active().Select(entry => entry.Slot));
         Assert.Equal(0ul, (await LeaderAsync(host, slot)).Timestamp);
     }

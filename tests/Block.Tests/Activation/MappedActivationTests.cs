@@ -137,7 +137,7 @@ public class MappedActivationTests
         Assert.Equal(3 * Extent / 512, kernel.Only.Live.Sum(target => target.LengthSectors));
         Assert.True(MapTable.IsPrefix(before, kernel.Only.Live));
         var old = reply with { Seqno = reply.Seqno - 1 };
-        Assert.Equal(GrowRefusal.Older, Assert.IsType<GrowOutcome.Refused>(await host.Activator.GrowAsync(active.Volume, old)).Reason);
+        Assert.Equal(GrowRefusal.Older, Assert.IsType<GrowOutcome.Refused>(await host.Segments.GrowAsync(active.Volume, old)).Reason);
     }
 
     /// Somebody's lvchange or dmsetup came between: what the kernel has counts, not what this node remembers.
@@ -155,11 +155,11 @@ public class MappedActivationTests
     {
         var (host, active, _) = await ActiveAsync();
         kernel.Open();
-        await host.Activator.CloseAsync();
+        await host.Activator.Shutdown.CloseAsync();
         Assert.Equal(1, kernel.Only.OpenCount);
         var calls = kernel.Calls.Count;
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         Assert.Equal(active.Volume, Assert.Single(next.Activator.Active).Volume);
         Assert.Empty(await next.Maps.AdoptAsync(next.Membership.Generation));
         Assert.Equal(calls, kernel.Calls.Count);
@@ -187,7 +187,7 @@ public class MappedActivationTests
         Assert.Equal(killedBefore == "create" ? 0 : 1, kernel.Count);
 
         var next = await TestHost.JoinAsync(lun, 2, kernel);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         Assert.Equal(volume, Assert.Single(next.Activator.Active).Volume.ToString());
         Assert.Equal((true, false, false), (kernel.Only.HasLive, kernel.Only.HasInactive, kernel.Only.IsSuspended));
         Assert.Equal(Extent / 512, kernel.Only.Live.Sum(target => target.LengthSectors));
@@ -223,16 +223,16 @@ public class MappedActivationTests
         var (host, active, _) = await ActiveAsync();
         await host.Maps.SetAsync(active.Slot, ActivationMode.Inactive, host.Membership.Generation);
         kernel.Set(kernel.Only with { OpenCount = 1 });
-        await (await TestHost.JoinAsync(host.Lun, 2, kernel)).Activator.RestoreAsync();
+        await (await TestHost.JoinAsync(host.Lun, 2, kernel)).Activator.Restorer.RestoreAsync();
         Assert.Equal("linear", kernel.Only.Live[0].Type);
 
         kernel.Set(kernel.Only with { Live = [kernel.Only.Live[0] with { Parameters = "8:0 1" }] });
-        await (await TestHost.JoinAsync(host.Lun, 2, kernel)).Activator.RestoreAsync();
+        await (await TestHost.JoinAsync(host.Lun, 2, kernel)).Activator.Restorer.RestoreAsync();
         Assert.Equal("error", kernel.Only.Live[0].Type);
         Assert.Equal("remove later", kernel.Calls[^1]);
 
         kernel.Open(0);
-        await (await TestHost.JoinAsync(host.Lun, 2, kernel)).Activator.RestoreAsync();
+        await (await TestHost.JoinAsync(host.Lun, 2, kernel)).Activator.Restorer.RestoreAsync();
         Assert.Equal(0, kernel.Count);
     }
 
@@ -242,7 +242,7 @@ public class MappedActivationTests
         var (host, active, _) = await ActiveAsync();
         kernel.Open();
         await host.Maps.SetAsync(active.Slot, ActivationMode.Inactive, host.Membership.Generation);
-        Assert.True(await host.Activator.DropUnmarkedAsync());
+        Assert.True(await host.Activator.Shutdown.DropUnmarkedAsync());
         Assert.Equal("error", kernel.Only.Live[0].Type);
         Assert.Empty(host.Activator.Active);
     }
@@ -296,9 +296,9 @@ public class MappedActivationTests
         var (lun, volume, _) = await VolumeAsync();
         var host = await TestHost.JoinAsync(lun, 2, wasMapped ? kernel : null);
         var before = await host.Activator.ActivateAsync(volume, readOnly: false);
-        await host.Activator.CloseAsync();
+        await host.Activator.Shutdown.CloseAsync();
         var next = await TestHost.JoinAsync(lun, 2, kernel, auto: true);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         Assert.Equal(before.BlockDevice, Assert.Single(next.Activator.Active).BlockDevice);
 
         await next.Activator.DeactivateAsync(before.Volume);
@@ -309,10 +309,10 @@ public class MappedActivationTests
     public async Task A_map_that_was_left_does_not_take_the_socket_from_a_guest()
     {
         var (host, _, _) = await ActiveAsync();
-        await host.Activator.CloseAsync();
+        await host.Activator.Shutdown.CloseAsync();
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel, auto: true);
         next.Programs.Add("qemu");
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         Assert.EndsWith(".sock", Assert.Single(next.Activator.Active).Served.SocketPath);
     }
 
@@ -340,7 +340,7 @@ public class MappedActivationTests
         await term.Work.ExtendAsync(term.Work.Find(raw)!, 2 * Extent);
 
         var next = await TestHost.JoinAsync(lun, 2, kernel);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
 
         Assert.Equal(raw, Assert.Single(next.Activator.Active).Volume);
         Assert.Equal(Extent / 512, kernel.Only.Live.Sum(target => target.LengthSectors));

@@ -48,7 +48,7 @@ public sealed class StorageProbeTests
         var (host, volume) = await ActiveAsync();
         await host.Maps.SetAsync(host.Activator.Find(volume)!.Slot, ActivationMode.Inactive, host.Membership.Generation);
         Assert.Contains("not marked as active for writing", await WhyAsync(host, volume), StringComparison.Ordinal);
-        await host.Activator.DropUnmarkedAsync();
+        await host.Activator.Shutdown.DropUnmarkedAsync();
         Assert.Contains("no longer active on this host", await WhyAsync(host, volume), StringComparison.Ordinal);
     }
 

@@ -83,10 +83,10 @@ public class TailedActivationTests
     public async Task A_top_that_was_a_snapshot_for_a_while_holds_writes_again_up_to_its_new_size()
     {
         var (host, active) = await ActiveAsync();
-        await host.Activator.TurnAsync(active.Volume, readOnly: true, alone: false);
+        await host.Activator.Modes.TurnAsync(active.Volume, readOnly: true, alone: false);
         Assert.Equal((2, true, SlotUse.ReadOnly), (kernel.Count, kernel.Find(Guest)!.ReadOnly, (await host.Maps.ReadOwnAsync()).UseOf(active.Slot)));
 
-        await host.Activator.TurnAsync(active.Volume, readOnly: false, alone: true);
+        await host.Activator.Modes.TurnAsync(active.Volume, readOnly: false, alone: true);
         await active.Export.TurnAsync(readOnly: false, 32 * Extent);
         Assert.Equal((4, false, 32 * Sectors), (kernel.Count, kernel.Find(Guest)!.ReadOnly, kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors)));
         var write = Write(Sectors + 5);
@@ -187,12 +187,12 @@ public class TailedActivationTests
         await GrowAsync(host, active, 3 * Extent);
         await PassUntilAsync(host, () => kernel.Count == 4);
         var write = Write((2 * Sectors) + 5);
-        await host.Activator.CloseAsync();
+        await host.Activator.Shutdown.CloseAsync();
         Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal);
         Assert.Equal("ENOSPC", Write(3 * Sectors).Result);
 
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         await PassUntilAsync(next, () => kernel.Find(Guest)!.Live.Count == 2);
         Assert.Null(Write(3 * Sectors).Result);
     }
@@ -203,7 +203,7 @@ public class TailedActivationTests
         var (host, active, write) = await WaitingAsync();
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);
         Answer(next, host.Spm);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         Assert.Equal(active.Served.SocketPath, Assert.Single(next.Activator.Active).Served.SocketPath);
         await PassUntilAsync(next, () => write.Result is not null);
         Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal);
@@ -243,9 +243,9 @@ public class TailedActivationTests
         kernel.Set(own with { OpenCount = 0, Live = [own.Live[0] with { Parameters = "8:0 1" }] });
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);
         Assert.True(new VolumeMaps(kernel, mapsNew: true, TimeProvider.System).HasHolds(host.Domain.Group.Uuid));
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         Assert.Empty(next.Activator.Active);
-        Assert.Equal(("EIO", true), (write.Result, next.Activator.HasRestored));
+        Assert.Equal(("EIO", true), (write.Result, next.Activator.Restorer.HasRestored));
         Assert.False((await next.Maps.ReadOwnAsync()).IsIdle);
     }
 
@@ -271,7 +271,7 @@ public class TailedActivationTests
         host.AskForHeld = (_, _, _) => Task.FromResult(GrowthAnswer.Later);
         var write = Write(Sectors + 5);
         await host.Maps.SetAsync(active.Slot, ActivationMode.Inactive, host.Membership.Generation);
-        Assert.True(await host.Activator.DropUnmarkedAsync());
+        Assert.True(await host.Activator.Shutdown.DropUnmarkedAsync());
         Assert.Equal(("EIO", "EIO"), (write.Result, Write(5).Result));
     }
 
@@ -318,11 +318,11 @@ public class TailedActivationTests
     {
         var (host, active) = await ActiveAsync();
         await active.Export.TurnAsync(readOnly: false, active.NominalBytes);
-        await (hasStoppedCleanly ? host.Activator.CloseAsync() : Task.CompletedTask);
+        await (hasStoppedCleanly ? host.Activator.Shutdown.CloseAsync() : Task.CompletedTask);
 
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);
         Answer(next, host.Spm);
-        await next.Activator.RestoreAsync();
+        await next.Activator.Restorer.RestoreAsync();
         await PassUntilAsync(next, () => kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors) > active.NominalBytes / 512);
         var write = Write(active.NominalBytes / 512);
         await PassUntilAsync(next, () => write.Result is not null);
@@ -386,7 +386,7 @@ public class TailedActivationTests
 
     /// <summary>An answer of the SPM, the reserve in it.</summary>
     static async Task GrowAsync(TestHost host, ActiveVolume active, long bytes) => Assert.IsType<GrowOutcome.Grown>(
-        await host.Activator.GrowAsync(active.Volume, host.Spm(active.Volume, new ExtendVolumeRequest(bytes, host.Membership.Identity.HostId, host.Membership.Generation, null))));
+        await host.Segments.GrowAsync(active.Volume, host.Spm(active.Volume, new ExtendVolumeRequest(bytes, host.Membership.Identity.HostId, host.Membership.Generation, null))));
 
     static async Task PassUntilAsync(TestHost host, Func<bool> happened, TimeSpan? within = null)
     {

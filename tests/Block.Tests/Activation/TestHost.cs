@@ -32,12 +32,15 @@ sealed class TestHost : IVolumeServer, IClusterTransport
         var identity = new HostIdentity(hostId, $"host{hostId}", $"/{hostId}", TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, "http://127.0.0.1:1", "test");
         Membership = new Membership(domain, identity, new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero), clock, new TestChoice());
         Maps = new ActivationMaps(domain, hostId, identity.MapOwner) { IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false };
-        Activator = new VolumeActivator(
-            domain, Membership, Maps, this, volume => new GrowthCallback((wanted, stop) => AskForHeld(volume, wanted, stop)), "/run", TimeSpan.FromSeconds(20), clock,
-            new ExportMetrics(new Meter("test")), Log) { Mapped = mapped };
+        var active = new ActiveVolumes();
+        var exporter = new VolumeExporter(
+            domain, Maps, active, this, volume => new GrowthCallback((wanted, stop) => AskForHeld(volume, wanted, stop)), "/run",
+            TimeSpan.FromSeconds(20), clock, new ExportMetrics(new Meter("test")), Log) { Mapped = mapped };
+        Activator = new VolumeActivator(domain, Membership, Maps, active, exporter, clock, Log);
+        Segments = new SegmentLoader(domain, active);
         Machine = identity.MapOwner;
-        Probe = new StorageProbe(domain.Uuid, Membership, Maps, () => Activator);
-        Growth = new VolumeGrowth(domain.Uuid, Membership, () => Activator, this, () => new LeaderRoute.There(1, "spm", "http://spm"), GrowthPolicy.Default);
+        Probe = new StorageProbe(domain.Uuid, Membership, Maps, active);
+        Growth = new VolumeGrowth(domain, Membership, active, this, () => new LeaderRoute.There(1, "spm", "http://spm"), GrowthPolicy.Default);
     }
 
     public MemoryLun Lun { get; }
@@ -46,6 +49,7 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     public ActivationMaps Maps { get; }
     public MapOwner Machine { get; }
     public VolumeActivator Activator { get; }
+    public SegmentLoader Segments { get; }
     public VolumeGrowth Growth { get; }
     public StorageProbe Probe { get; }
     public ListLogger Log { get; } = new();
@@ -95,7 +99,7 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     public HostNode Node()
     {
         var volumes = Volumes();
-        return new(Membership, volumes, volumes.Guests, clock, Log);
+        return new(Membership, new LeaderState(Membership, clock), volumes, volumes.Guests, clock, Log);
     }
 
     public VolumeGroupHost Volumes()

@@ -88,9 +88,9 @@ public sealed class UnsettledMetadataTests : IAsyncLifetime
         await Assert.ThrowsAsync<Refusal>(() => host.Activator.DeactivateAsync(Guid.Parse(volumes[0]), slot));
 
         lun.Poke(header, after);
-        await PassUntilAsync(host, host.Activator.RestoreLaterAsync());
+        await PassUntilAsync(host, host.Activator.Restorer.RestoreLaterAsync());
         Assert.Equal(volumes[0], Assert.Single(host.Activator.Active).Volume.ToString());
-        Assert.False(await host.Activator.RestoreLaterAsync());
+        Assert.False(await host.Activator.Restorer.RestoreLaterAsync());
     }
 
     /// R11: the host id was lost and is taken again while volumes are being served again.
@@ -98,7 +98,7 @@ public sealed class UnsettledMetadataTests : IAsyncLifetime
     public async Task Adopting_in_the_middle_of_serving_again_clears_nothing_that_is_served_afterwards()
     {
         var host = await RestartedAsync();
-        var later = host.Activator.RestoreLaterAsync();
+        var later = host.Activator.Restorer.RestoreLaterAsync();
         Assert.False(later.IsCompleted);
         Assert.Empty(await host.Maps.AdoptAsync(host.Membership.Generation));
 
@@ -122,14 +122,14 @@ public sealed class UnsettledMetadataTests : IAsyncLifetime
 
         var host = await TestHost.JoinAsync(lun, 2, kernel, holds: true);
         lun.Poke(header, before);
-        await PassUntilAsync(host, host.Activator.RestoreAsync());
-        Assert.Equal((false, null), (host.Activator.HasRestored, write.Result));
+        await PassUntilAsync(host, host.Activator.Restorer.RestoreAsync());
+        Assert.Equal((false, null), (host.Activator.Restorer.HasRestored, write.Result));
 
         lun.Poke(header, after);
-        await PassUntilAsync(host, host.Activator.RestoreLaterAsync());
-        Assert.Equal((true, "EIO"), (host.Activator.HasRestored, write.Result));
+        await PassUntilAsync(host, host.Activator.Restorer.RestoreLaterAsync());
+        Assert.Equal((true, "EIO"), (host.Activator.Restorer.HasRestored, write.Result));
         Assert.Contains(host.Log, line => line.Contains("not marked active on the LUN", StringComparison.Ordinal));
-        Assert.False(await host.Activator.RestoreLaterAsync());
+        Assert.False(await host.Activator.Restorer.RestoreLaterAsync());
     }
 
     /// <summary>A node in its second life, which found the metadata unsettled; its first one served a volume.</summary>
@@ -139,7 +139,7 @@ public sealed class UnsettledMetadataTests : IAsyncLifetime
         await former.Activator.ActivateAsync(volumes[0], readOnly: false);
         var host = await TestHost.JoinAsync(lun, 2);
         lun.Poke(header, before);
-        await PassUntilAsync(host, host.Activator.RestoreAsync());
+        await PassUntilAsync(host, host.Activator.Restorer.RestoreAsync());
         return host;
     }
 

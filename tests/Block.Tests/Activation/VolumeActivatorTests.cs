@@ -130,7 +130,7 @@ public sealed class VolumeActivatorTests
     {
         var (lun, volume) = await VolumeAsync();
         var host = await TestHost.JoinAsync(lun, 2);
-        await host.Activator.CloseAsync();
+        await host.Activator.Shutdown.CloseAsync();
         Assert.Equal(RefusalCode.Unavailable, (await Assert.ThrowsAsync<Refusal>(() => host.Activator.ActivateAsync(volume, readOnly: false))).Code);
         Assert.True((await host.Maps.ReadOwnAsync()).IsIdle);
     }
@@ -142,7 +142,7 @@ public sealed class VolumeActivatorTests
         var before = await TestHost.JoinAsync(lun, 2);
         await before.Activator.ActivateAsync(volume, readOnly: true);
         var after = await TestHost.JoinAsync(lun, 2);
-        await after.Activator.RestoreAsync();
+        await after.Activator.Restorer.RestoreAsync();
         var served = Assert.Single(after.Activator.Active);
         Assert.Equal((volume, true), (served.Volume.ToString(), served.ReadOnly));
         Assert.Empty(await after.Maps.AdoptAsync(after.Membership.Generation));
@@ -156,10 +156,10 @@ public sealed class VolumeActivatorTests
         var (lun, volume) = await VolumeAsync();
         var host = await TestHost.JoinAsync(lun, 2);
         var active = await host.Activator.ActivateAsync(volume, readOnly: false);
-        await host.Activator.DropUnmarkedAsync();
+        await host.Activator.Shutdown.DropUnmarkedAsync();
         Assert.Single(host.Activator.Active);
         await host.Maps.SetAsync(active.Slot, ActivationMode.Inactive, host.Membership.Generation);
-        await host.Activator.DropUnmarkedAsync();
+        await host.Activator.Shutdown.DropUnmarkedAsync();
         Assert.Empty(host.Activator.Active);
         Assert.True(active.Export.IsClosed);
         Assert.Contains("confirmed dead", Assert.Single(host.Log), StringComparison.Ordinal);
@@ -173,7 +173,7 @@ public sealed class VolumeActivatorTests
         await ClearMapAsync(host);
         var ends = new TaskCompletionSource();
         host.ServerEnds = ends.Task;
-        var dropping = host.Activator.DropUnmarkedAsync();
+        var dropping = host.Activator.Shutdown.DropUnmarkedAsync();
         Assert.Equal([true, true, true], host.Activator.Active.Select(active => active.Export.IsClosed));
         Assert.False(dropping.IsCompleted);
         ends.SetResult();
@@ -189,7 +189,7 @@ public sealed class VolumeActivatorTests
         var slot = host.Activator.Active.Single().Slot;
         await ClearMapAsync(host);
         await new ActivationMaps(host.Domain, 2, new MapOwner(Guid.NewGuid(), Guid.NewGuid())).SetAsync(slot, ActivationMode.ReadWrite, 9);
-        Assert.True(await host.Activator.DropUnmarkedAsync());
+        Assert.True(await host.Activator.Shutdown.DropUnmarkedAsync());
         Assert.Empty(host.Activator.Active);
     }
 
@@ -256,7 +256,7 @@ public sealed class VolumeActivatorTests
         await crashed.Maps.SetAsync(active.Slot, ActivationMode.ReadWrite, 1);
         var again = await TestHost.JoinAsync(lun.OpenAgain(), 4);
         await again.Maps.SetAsync(active.Slot, ActivationMode.ReadWrite, 1);
-        await again.Activator.RestoreAsync();
+        await again.Activator.Restorer.RestoreAsync();
         Assert.Empty(again.Activator.Active);
         Assert.Contains("another host has it active", Assert.Single(again.Log), StringComparison.Ordinal);
         Assert.Single(await again.Maps.AdoptAsync(again.Membership.Generation));
@@ -273,7 +273,7 @@ public sealed class VolumeActivatorTests
         await host.Activator.DeactivateAsync(Guid.Parse(volume));
         await host.Maps.SetAsync(slot, ActivationMode.Working, 1);
         var after = await TestHost.JoinAsync(lun, 2);
-        await after.Activator.RestoreAsync();
+        await after.Activator.Restorer.RestoreAsync();
         Assert.Empty(after.Activator.Active);
         Assert.Single(await after.Maps.AdoptAsync(after.Membership.Generation));
         Assert.True((await after.Maps.ReadOwnAsync()).IsIdle);

@@ -290,26 +290,26 @@ internal sealed class PoolHost
         var kind = world.Options.HasWatchdog ? WatchdogKind.Device : WatchdogKind.None;
         var guard = new DeadlineEnforcer(kind, Watchdog, killTimer, domain.Timing.Expiry, new LeaseTrace(world, Id));
         var membership = new Membership(domain, identity, OwnTiming ?? domain.Timing, clock, world.Choice, guard: guard);
-        HostNode? node = null;
+        var leader = new LeaderState(membership, clock);
         // Only the SPM's own host gets another one fenced here; the others learn of it from the metadata.
         var fences = new FenceRequests(
-            domain, membership, () => node!.Leader(), (_, _) => throw Refusal.NotFound("no route"), clock, Log);
+            domain, membership, leader.Route, (_, _) => throw Refusal.NotFound("no route"), clock, Log);
         var maps = new ActivationMaps(domain, Id, identity.MapOwner);
         using var meter = new Meter("simulation");
         var extent = domain.Group.ExtentSizeBytes;
         var policy = GrowthPolicy.Default with { ExtentBytes = extent, MinimumChunkBytes = extent, MinimumWatermarkBytes = extent / 2 };
-        VolumeActivator? activator = null;
-        var growth = Growth = new VolumeGrowth(
-            domain.Uuid, membership, () => activator!, world.Network.From(this, life, clock), () => node!.Leader(), policy)
+        var active = new ActiveVolumes();
+        var growth = Growth = new VolumeGrowth(domain, membership, active, world.Network.From(this, life, clock), leader.Route, policy)
         {
             Ids = new RequestIds(Id, RandomIdentity.Guid(world.Choice)),
         };
-        activator = Activator = new VolumeActivator(
-            domain, membership, maps, new SimServer(this, life), volume => growth.ForHeldWrites(volume, _ => world.Stats.Grown++), "/run",
+        var exporter = new VolumeExporter(
+            domain, maps, active, new SimServer(this, life), volume => growth.ForHeldWrites(volume, _ => world.Stats.Grown++), "/run",
             HoldLimit, clock, new ExportMetrics(meter), Log);
+        var activator = Activator = new VolumeActivator(domain, membership, maps, active, exporter, clock, Log);
         var guestService = new GuestService(
-            _ => throw new IOException("no monitors here"), _ => null, growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, clock,
-            new MonitorInstruments(meter), Log);
+            _ => throw new IOException("no monitors here"), _ => null, growth, new StorageProbe(domain.Uuid, membership, maps, active),
+            policy, clock, new MonitorInstruments(meter), Log);
         var volumes = new VolumeGroupHost(
             domain, membership, maps, activator, guestService, growth, new SimImager(world, this, lun), clock, world.Choice,
             new PoolCounters(), Log)
@@ -317,7 +317,7 @@ internal sealed class PoolHost
             Power = new SimFence(world, this, clock),
             Claims = Claims = world.Options.IsQuick ? new DiskClaims(fences.TryAsync) : DiskClaims.WithoutFencing,
         };
-        node = Node = new HostNode(membership, volumes, guestService, clock, Log)
+        var node = Node = new HostNode(membership, leader, volumes, guestService, clock, Log)
         {
             Network = world.Options.HasHeartbeats ? new SimSight(world, this, membership, clock) : null,
         };

@@ -36,7 +36,7 @@ sealed class MeshWorld : IAsyncDisposable
         while (!isSo())
         {
             Assert.True(TimeProvider.System.GetElapsedTime(started) < Hang.Limit, string.Join('\n', Hosts.Select(host => host.Describe())));
-            await Task.WhenAll(Hosts.Where(host => host.Runs).Select(host => host.Node.StepAsync()));
+            await Task.WhenAll(Hosts.Where(host => host.Runs).Select(host => host.Node.StepAsync(host.Service)));
             await Task.Delay(100);
         }
     }
@@ -56,7 +56,8 @@ sealed class MeshHost : IMeshDirectory
     {
         (this.world, Number, Url, Key) = (world, number, url, key);
         var settings = new MeshSettings(world.Address, $"{world.Address}", 0) { ConnectionsPerPeriod = world.ConnectionsPerPeriod };
-        Node = new MeshNode(settings, key, this, () => service, TimeProvider.System, Log);
+        Service = service;
+        Node = new MeshNode(settings, key, this, TimeProvider.System, Log);
     }
 
     public int Number { get; }
@@ -64,6 +65,8 @@ sealed class MeshHost : IMeshDirectory
     public string Url { get; }
 
     public NodeKey Key { get; }
+
+    public INodeService Service { get; }
 
     public MeshNode Node { get; }
 

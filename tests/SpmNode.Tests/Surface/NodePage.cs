@@ -36,7 +36,7 @@ static partial class NodePage
             // The node joins its parts to the meter: a part that is new has its metrics here without being named above.
             var options = new NodeOptions { HostId = 1, Name = "n", State = state, RunDirectory = state, Sleep = "none" };
             var address = new NodeAddress("http://n", IPEndPoint.Parse("127.0.0.1:80"));
-            var (_, service, _) = NodeComposition.CreateNode(
+            var (_, service, _, _) = NodeComposition.CreateNode(
                 new NodeServices(options, new(address), metrics, page, new HashSet<int>(), new ListLogger()), domain,
                 parts => VolumeGroupParts.Create(parts, domain));
             service.Backups!.Record(new([new(Api.ScriptedNode.Volume.Image)], Succeeded: true), [Api.ScriptedNode.Volume]);

@@ -70,7 +70,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 }
                 if (incoming)
                 {
-                    await activator.StandByAsync(active.Volume, holdsReads: false);
+                    await activator.Modes.StandByAsync(active.Volume, holdsReads: false);
                 }
                 below.Remove(active.Volume);
                 return Describe(active, chain, incoming);
@@ -146,8 +146,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         await changing.WaitAsync();
         try
         {
-            await (use == LayerUse.Yielded ? activator.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
-            await activator.TurnAsync(volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
+            await (use == LayerUse.Yielded ? activator.Modes.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
+            await activator.Modes.TurnAsync(volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
             _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
         }
         finally

@@ -1,91 +1,51 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Makes volumes usable on this host, and says so on the LUN before they are (R10).</summary>
-sealed partial class VolumeActivator(
-    PoolDomain domain, Membership membership, ActivationMaps maps, IVolumeServer server, Func<Guid, IGrowthRequests> growth,
-    string socketDirectory, TimeSpan holdLimit, TimeProvider clock, ExportMetrics metrics, ILogger log)
+/// <summary>Activates volumes on this host, marking each on the LUN first (R10). Its parts manage them from then on.</summary>
+sealed class VolumeActivator
 {
-    /// <summary>How long a deactivation waits for writes that the device has not returned.</summary>
-    static readonly TimeSpan DeactivationLimit = TimeSpan.FromSeconds(10);
+    readonly PoolDomain domain;
+    readonly Membership membership;
+    readonly ActivationMaps maps;
+    readonly ActiveVolumes active;
+    readonly TimeProvider clock;
+    readonly VolumeDeactivator deactivator;
+    readonly ExclusiveLeases leases;
 
-    readonly ConcurrentDictionary<Guid, ActiveVolume> active = [];
-    readonly SemaphoreSlim changing = new(1);
-    readonly AnswerCheck answers = new(domain);
-    bool ended;
-
-    public IReadOnlyCollection<ActiveVolume> Active => [.. active.Values];
-
-    public ActiveVolume? Find(Guid volume) => active.GetValueOrDefault(volume);
-
-    /// <summary>Physical volumes whose extents this host can use.</summary>
-    public IReadOnlyList<string> Devices => domain.Devices.Seen;
-
-    /// <summary>Reads the metadata, and looks for devices that were added.</summary>
-    /// <returns>True when this host sees more than before.</returns>
-    public async Task<bool> LookForDevicesAsync()
+    public VolumeActivator(
+        PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeExporter exporter, TimeProvider clock,
+        ILogger log)
     {
-        var before = domain.Devices.Seen.Count;
-        await domain.ReadMetadataAsync();
-        return domain.Devices.Seen.Count > before;
+        (this.domain, this.membership, this.maps, this.active, this.clock) = (domain, membership, maps, active, clock);
+        Exporter = exporter;
+        Restorer = new VolumeRestorer(domain, membership, maps, active, exporter, clock, log);
+        deactivator = new VolumeDeactivator(domain, membership, maps, active, Restorer, clock, log);
+        leases = new ExclusiveLeases(domain, membership, active, deactivator, clock, log);
+        Relocation = new RelocationFollower(domain, maps, active, clock);
+        Modes = new AccessModes(domain, membership, maps, active, leases, Relocation, clock);
+        Shutdown = new VolumeShutdown(domain, membership, maps, active, deactivator, log);
     }
 
-    /// <inheritdoc cref="AnswerCheck.ObjectionAsync"/>
-    public ValueTask<Refusal?> ObjectionAsync(ExtendVolumeReply reply) => answers.ObjectionAsync(reply);
+    public VolumeExporter Exporter { get; }
 
-    public string SocketOf(Guid volume) => Path.Combine(socketDirectory, $"{volume}.sock");
+    public VolumeRestorer Restorer { get; }
 
-    public ActiveVolume? FindBySocket(string path) => active.Values.FirstOrDefault(a => a.Served.IsAt(path));
+    public RelocationFollower Relocation { get; }
 
-    /// <summary>The node ends: sockets close, so that guests wait for it to come back; the entries on the LUN stay (R11).</summary>
-    public async Task CloseAsync()
-    {
-        await changing.WaitAsync();
-        try
-        {
-            // R8: what were activated after this would be written while the host id waits for all writes to return.
-            ended = true;
-            // What the kernel maps goes on without this process: its entry stays, and the next life finds both. Only what waits behind its end ends.
-            await Task.WhenAll(active.Values.Where(there => there.Export.OutlivesNode).Select(there => there.Served.DisposeAsync().AsTask()));
-            foreach (var there in active.Values.Where(there => !there.Export.OutlivesNode))
-            {
-                // The socket first: what is held or under way is then repeated by the guest's reconnect instead of failing.
-                await there.Served.DisposeAsync();
-                if (await there.Export.DeactivateAsync(DeactivationLimit) is DeactivateOutcome.Returned && there.IsExclusive)
-                {
-                    // Unlike the others it does not come back with the node: another host may have its lease by then.
-                    await TryForgetAsync(there);
-                }
-            }
-        }
-        finally
-        {
-            changing.Release();
-        }
-    }
+    public AccessModes Modes { get; }
 
-    /// <summary>For a node that ends without <see cref="CloseAsync"/>: guests lose the connection and send again what was not answered. On the LUN nothing is changed.</summary>
-    /// <remarks>Without this, their requests would fail with the device that the process closes next.</remarks>
-    public async Task HangUpAsync()
-    {
-        await changing.WaitAsync();
-        try
-        {
-            if (!ended)
-            {
-                ended = true;
-                await Task.WhenAll(active.Values.Select(there => there.Served.DisposeAsync().AsTask()));
-            }
-        }
-        finally
-        {
-            changing.Release();
-        }
-    }
+    public VolumeShutdown Shutdown { get; }
+
+    public IReadOnlyCollection<ActiveVolume> Active => active.All;
+
+    public ActiveVolume? Find(Guid volume) => active.Find(volume);
+
+    public ActiveVolume? FindBySocket(string path) => active.FindBySocket(path);
+
+    /// <inheritdoc cref="VolumeDeactivator.DeactivateAsync"/>
+    public Task DeactivateAsync(Guid volume, int? slot = null, bool force = false) => deactivator.DeactivateAsync(volume, slot, force);
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     public async Task<ActiveVolume> ActivateAsync(
@@ -95,11 +55,11 @@ sealed partial class VolumeActivator(
         {
             throw Refusal.Invalid("a volume can be exclusive only when it is activated for writing. Leave out --exclusive or --read-only.");
         }
-        RefuseMappedExclusive(exclusive);
-        await changing.WaitAsync();
+        Exporter.RefuseMappedExclusive(exclusive);
+        await active.Changing.WaitAsync();
         try
         {
-            if (ended)
+            if (active.IsClosed)
             {
                 throw Refusal.Unavailable("this node is stopping and cannot activate volumes. Try again after it has restarted.");
             }
@@ -112,22 +72,22 @@ sealed partial class VolumeActivator(
             var before = await LunReader.ViewAsync(domain, reference);
             var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.Volumes);
             domain.Devices.Require(before.Group, volume.Name);
-            if (active.TryGetValue(volume.Uuid, out var there))
+            if (active.Find(volume.Uuid) is { } there)
             {
                 if (there.Export.IsClosed)
                 {
                     throw Refusal.Conflict($"volume {volume.Name} is being deactivated here; try again when that is done.");
                 }
+                var mode = there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing";
                 return there.ReadOnly == readOnly && there.IsExclusive == exclusive
                     ? there
-                    : throw Refusal.Conflict(
-                        $"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
+                    : throw Refusal.Conflict($"volume {volume.Name} is active here {mode}; deactivate it first.");
             }
             return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, route);
         }
         finally
         {
-            changing.Release();
+            active.Changing.Release();
         }
     }
 
@@ -175,10 +135,10 @@ sealed partial class VolumeActivator(
             }
             if (!readOnly)
             {
-                RefuseRelocating(view.Group, now.Uuid);
+                RelocationFollower.RefuseRelocating(view.Group, now.Uuid);
             }
             // Behind the entry: the slot is this volume's as long as that stands there.
-            lease = await LeaseForAsync(now, slot, readOnly, exclusive);
+            lease = await leases.LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {
                 await WriteStamp.RenewAsync(domain, slot, membership, clock);
@@ -189,10 +149,10 @@ sealed partial class VolumeActivator(
                 // R12: read again, since the storage may have kept us waiting past the deadline.
                 throw Refusal.Unavailable("this node lost its host id while activating the volume. See 'spm status', and try again.");
             }
-            var there = await ServeAsync(view, now, slot, readOnly, lease, route: route);
+            var there = await Exporter.ServeAsync(view, now, slot, readOnly, lease, route: route);
             if (lease is not null)
             {
-                _ = WatchAsync(there, lease);
+                _ = leases.WatchAsync(there, lease);
             }
             return there;
         }
@@ -214,154 +174,15 @@ sealed partial class VolumeActivator(
         }
     }
 
-    /// <summary>Stops serving what the LUN does not mark as ours any more: somebody confirmed this machine dead while it was not (R11).</summary>
-    /// <remarks>Its extents may be another volume's by now, or another host's to write. Needs no host id: it may have been given away, too.</remarks>
-    /// <returns>False when it has to be asked again: the map could not be read, or a write has not returned.</returns>
-    public async Task<bool> DropUnmarkedAsync()
+    /// <summary>An activation that failed takes its entry back.</summary>
+    async Task ClearUnlessMappedAsync(int slot, ulong generation)
     {
-        var served = active.Values;
-        if (served.Count == 0)
+        if (maps.IsMapped(slot))
         {
-            return true;
+            // R11: what was mapped did not go again.
+            maps.MayHaveLeftBehind();
+            return;
         }
-        HostActivations own;
-        try
-        {
-            // Nobody waits for this read: a node whose storage does not answer must still be able to end.
-            own = await maps.ReadOwnAsync();
-            await domain.ReadMetadataAsync();
-            own = maps.IsFenced(domain.Latest) ? own.Without(membership.Identity.BootId) : own;
-        }
-        catch (IOException failed)
-        {
-            // Not knowing is no reason to take the disks from the guests.
-            log.Warn($"the activation map could not be read, so it is unknown whether the volumes served here are still marked active: {failed.Message}");
-            return false;
-        }
-        await changing.WaitAsync();
-        try
-        {
-            // What was activated since is not in that reading: only what was served before it and still is.
-            return await DropAsync([.. served.Where(there => ReferenceEquals(Find(there.Volume)?.Export, there.Export) && !own.IsOwn(there.Slot, membership.Identity.MapOwner))]);
-        }
-        finally
-        {
-            changing.Release();
-        }
+        await maps.SetAsync(slot, ActivationMode.Inactive, generation);
     }
-
-    async Task<bool> DropAsync(List<ActiveVolume> unmarked)
-    {
-        foreach (var there in unmarked.Where(there => !there.Export.IsClosed))
-        {
-            log.Fail(
-                $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead or fenced; "
-                + "it is no longer served");
-        }
-        // All exports before anything that waits: each of them may write into what is somebody else's until it is closed. The guests get
-        // an error at once instead of waiting for a server that does not come back.
-        var closing = unmarked.Select(there => there.Export.CutOffAsync(DeactivationLimit)).ToList();
-        await Task.WhenAll(unmarked.Select(there => there.Served.DisposeAsync().AsTask()));
-        var done = true;
-        foreach (var (there, returned) in unmarked.Zip(await Task.WhenAll(closing)))
-        {
-            if (returned is DeactivateOutcome.StillWriting still)
-            {
-                log.Warn($"volume {there.Volume}: {still.Writes} writes are still in flight on the device");
-                done = false;
-                continue;
-            }
-            if (there.Lease is { } lease)
-            {
-                // Not given back: without the entry its place may be another volume's by now.
-                await lease.EndAsync(() => Task.CompletedTask);
-            }
-            active.TryRemove(there.Volume, out _);
-            maps.Release(there.Slot);
-        }
-        return done;
-    }
-
-    /// <summary>Loads the segments of an extend's answer (R12).</summary>
-    public async Task<GrowOutcome?> GrowAsync(Guid volume, ExtendVolumeReply reply)
-    {
-        if (Find(volume) is not { } there)
-        {
-            return null;
-        }
-        if (reply.Segments.Any(segment => !domain.Devices.Seen.Contains(segment.PvUuid)))
-        {
-            // Added to the domain since this host last looked.
-            await domain.ReadMetadataAsync();
-        }
-        var segments = reply.Segments.Select(segment => domain.Devices.Segment(reply.Volume, segment));
-        try
-        {
-            return await there.Export.GrowAsync(new SegmentTable(segments, reply.Epoch, reply.Seqno));
-        }
-        catch (IOException failed)
-        {
-            throw Refusal.Unavailable($"volume {volume} has grown, but its device on this host has not: {failed.Message} Try again.");
-        }
-    }
-
-    /// <param name="again">A former life of this node had it active. A guest may wait at its socket.</param>
-    async Task<ActiveVolume> ServeAsync(
-        DomainView view, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false,
-        DataRoute route = DataRoute.Default)
-    {
-        var group = view.Group;
-        maps.RefuseFenced(group);
-        var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
-        var mayTurn = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
-        var table = domain.Devices.Table(group, group.Find(volume.Name)!);
-        var (size, nominal) = (SizeOf(volume, group), DomainView.NominalBytes(volume, group.ExtentSizeBytes));
-        var socket = SocketOf(volume.Uuid);
-        // A map would show that rest, and the next extend would zero what a guest has written there.
-        var isCutShort = table.AllocatedBytes > size;
-        var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
-        var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
-        // A device has a fixed size, and a flat volume's maximum rises with each internal snapshot.
-        onSocket |= volume.Slot?.IsFlat() == true;
-        onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && server.IsAwaited(socket);
-        if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
-        {
-            if (isCutShort && !again)
-            {
-                throw Refusal.Conflict($"cannot map volume {volume.Name}: an extend operation on it was interrupted. "
-                    + $"Run 'spm volume extend {volume.Name} {table.AllocatedBytes}' first.");
-            }
-            if (lease is not null)
-            {
-                throw Refusal.Conflict($"volume {volume.Name} is open on this host as a device-mapper device, which cannot be exclusive. "
-                    + "Stop the program that has it open, then activate the volume again.");
-            }
-            table = isCutShort ? new SegmentTable(table.Locate(0, size), table.Epoch, table.Seqno) : table;
-            await (again && IsDraining(group) ? mapped.RelocateAsync(group, lv, table) : Task.CompletedTask);
-            var map = await mapped.OpenAsync(
-                group, lv, table, size, readOnly, isThin: isManaged || volume.Slot is { Format: VolumeFormat.Cow },
-                new TailOptions(holdLimit, growth(volume.Uuid), metrics, log)
-                    { NominalBytes = () => Find(volume.Uuid)?.NominalBytes ?? nominal },
-                () => WrittenAsync(volume, table), mayTurn);
-            return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, map, map) { NominalBytes = nominal };
-        }
-        var options = new VolumeExportOptions(volume.Name, readOnly ? DomainView.MaximumBytes(volume, group.ExtentSizeBytes) : size)
-        {
-            ReadOnly = readOnly,
-            MayTurn = mayTurn,
-            AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0
-                : Math.Max(size, CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes)),
-            HoldLimit = holdLimit,
-            Issue = lease is null ? null : lease.Issue,
-        };
-        var export = new VolumeExport(options, table, domain.Lun.SectorSize, growth(volume.Uuid), clock, metrics);
-        var served = server.Serve(socket, export);
-        return active[volume.Uuid] = new ActiveVolume(volume.Uuid, slot, readOnly, export, served, lease)
-            { NominalBytes = nominal, IsFlat = volume.Slot.IsFlatCow() };
-    }
-
-    /// <remarks>QEMU resizes and snapshots a flat volume without notice, so only the SPM enforces its limit.</remarks>
-    static long SizeOf(VolumeInfo volume, VolumeGroup group) => Math.Max(
-        DomainView.LimitBytes(volume, group.ExtentSizeBytes),
-        volume.Slot.IsFlatCow() ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0);
 }

@@ -46,7 +46,7 @@ sealed class GuestPath
     /// <summary>Looked at also where nothing is mapped: a former life of this node may have mapped what its guests still have open.</summary>
     public VolumeMaps? Maps { get; }
 
-    /// <inheritdoc cref="Activation.VolumeActivator.PrefersSockets"/>
+    /// <inheritdoc cref="Activation.VolumeExporter.PrefersSockets"/>
     public bool PrefersSockets { get; }
 
     public DataPathReply Describe() => new(

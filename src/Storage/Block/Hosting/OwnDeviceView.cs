@@ -9,7 +9,7 @@ sealed class OwnDeviceView(PoolDomain domain, Membership membership, VolumeActiv
     {
         var others = domain.Lun.Others;
         await domain.Lun.RefreshSizeAsync();
-        var stale = await activator.FollowAsync();
+        var stale = await activator.Relocation.FollowAsync();
         var devices = domain.Latest.PhysicalVolumes
             .Select(pv => new SeenDevice($"{pv.Uuid}", domain.Devices.SizeOf(pv) ?? 0, others.Problem(pv.Uuid))).ToList();
         if (LvmUuid.TryParse(request.Candidate.AsSpan(), out var candidate))

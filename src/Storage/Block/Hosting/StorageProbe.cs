@@ -10,7 +10,7 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// The guest sends again what failed the moment it goes on. While it stood this host may have been confirmed dead, and the extents given to
 /// another volume, or the volume to another host (R11): what the LUN says now counts, not what this process remembers.
 /// </remarks>
-sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps maps, Func<VolumeActivator> activator) : IStorageProbe
+sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps maps, ActiveVolumes active) : IStorageProbe
 {
     readonly ConcurrentDictionary<Guid, SemaphoreSlim> turns = [];
 
@@ -37,7 +37,7 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
 
     async Task<StorageVerdict> LookAsync(VolumeKey volume)
     {
-        if (volume.Domain != domain || activator().Find(volume.Volume) is not { } there || there.Export.IsClosed)
+        if (volume.Domain != domain || active.Find(volume.Volume) is not { } there || there.Export.IsClosed)
         {
             return new StorageVerdict.Broken("its volume is no longer active on this host, so it is not resumed");
         }
@@ -64,7 +64,7 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
         {
             return new StorageVerdict.Broken("this node does not currently hold its host id, so it is not resumed");
         }
-        return ReferenceEquals(activator().Find(volume.Volume), there) && !there.Export.IsClosed
+        return ReferenceEquals(active.Find(volume.Volume), there) && !there.Export.IsClosed
             ? new StorageVerdict.Whole()
             : new StorageVerdict.Broken("its volume is being deactivated");
     }

@@ -58,7 +58,7 @@ sealed class VolumeGroupHost(
             WarningReply.Care, $"volume {one.Volume} ran out of space, and its guest is not watched, so it may be paused. After "
                 + "'spm guest watch', it resumes as soon as there is space. If it has exited, deactivate the volume")),
         .. Paths?.Warnings ?? [],
-        .. activator.Mapped?.Warnings ?? [],
+        .. activator.Exporter.Mapped?.Warnings ?? [],
     ];
 
     public IReadOnlyList<string> FragmentedDisks =>
@@ -82,11 +82,11 @@ sealed class VolumeGroupHost(
 
     public async Task RestoreAsync()
     {
-        await activator.RestoreAsync();
+        await activator.Restorer.RestoreAsync();
         await Chains.RestoredAsync();
     }
 
-    public Task<bool> DropUnmarkedAsync() => activator.DropUnmarkedAsync();
+    public Task<bool> DropUnmarkedAsync() => activator.Shutdown.DropUnmarkedAsync();
 
     public async Task<IReadOnlyList<string>> AdoptAsync(ulong generation) => await maps.AdoptAsync(generation);
 
@@ -94,7 +94,7 @@ sealed class VolumeGroupHost(
     {
         // A device is seen again: what lies there is served again before what is left is cleared.
         await domain.LookForDevicesAsync();
-        if (await activator.RestoreLaterAsync())
+        if (await activator.Restorer.RestoreLaterAsync())
         {
             await Chains.RestoredAsync();
         }
@@ -103,9 +103,9 @@ sealed class VolumeGroupHost(
         await maps.ClearLeftBehindAsync(generation);
     }
 
-    public Task CloseAsync() => activator.CloseAsync();
+    public Task CloseAsync() => activator.Shutdown.CloseAsync();
 
-    public Task HangUpAsync() => activator.HangUpAsync();
+    public Task HangUpAsync() => activator.Shutdown.HangUpAsync();
 
     public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
 

@@ -9,15 +9,15 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>LVs below a running guest.</summary>
 sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, ChainActivator chains) : ILiveVolumes
 {
-    public bool IsRestored => activator.HasRestored;
+    public bool IsRestored => activator.Restorer.HasRestored;
 
     public bool AreFiles => false;
 
-    public Task HoldWritesAsync(Guid volume) => activator.StandByAsync(volume, holdsReads: false);
+    public Task HoldWritesAsync(Guid volume) => activator.Modes.StandByAsync(volume, holdsReads: false);
 
     public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await LunReader.ViewAsync(domain)).Volumes;
 
-    public IReadOnlyList<string>? Devices => activator.Devices;
+    public IReadOnlyList<string>? Devices => domain.Devices.Seen;
 
     public async Task<PoolSpace> SpaceAsync() => SpaceRules.Of((await domain.ReadMetadataAsync()).Group ?? domain.Latest, domain.Devices);
 
@@ -26,7 +26,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Guid? At(string path) => activator.FindBySocket(path)?.Volume;
 
-    public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);
+    public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.Modes.OtherUsersAsync(volume);
 
     public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
 
@@ -43,8 +43,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
     public DiskLayer Present(VolumeInfo volume)
     {
         var isMapped = activator.Find(volume.Uuid)?.Export.OutlivesNode
-            ?? activator.Mapped is { MapsNew: true } && volume.Slot?.IsFlat() != true;
-        var path = activator.Find(volume.Uuid)?.Served.SocketPath ?? (isMapped ? "" : activator.SocketOf(volume.Uuid));
+            ?? activator.Exporter.Mapped is { MapsNew: true } && volume.Slot?.IsFlat() != true;
+        var path = activator.Find(volume.Uuid)?.Served.SocketPath ?? (isMapped ? "" : activator.Exporter.SocketOf(volume.Uuid));
         return new(volume.Uuid, path, isMapped, volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false);
     }
 

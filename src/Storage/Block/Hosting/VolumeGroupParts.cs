@@ -40,29 +40,31 @@ static class VolumeGroupParts
             IsMapped = slot => mapped?.StillMaps(domain.Latest, slot) ?? false,
         };
         var policy = GrowthPolicy.Default with { ExtentBytes = domain.Group.ExtentSizeBytes, MinimumChunkBytes = domain.Group.ExtentSizeBytes, MinimumWatermarkBytes = domain.Group.ExtentSizeBytes / 2 };
-        VolumeActivator? activator = null;
-        GuestService? guests = null;
-        var growth = new VolumeGrowth(domain.Uuid, membership, () => activator!, node.Peers.Transport, node.Leader, policy)
+        var active = new ActiveVolumes();
+        var growth = new VolumeGrowth(domain, membership, active, node.Peers.Transport, node.Leader, policy)
         {
             Ids = new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)),
             Refusals = new GrowthRefusals(ThisHost.BootClock) { History = history },
             OnObjection = () => metrics.PeerRefused("answer"),
         };
-        activator = new VolumeActivator(
-            domain, membership, maps, way.Server(node.GuestGroup), volume => growth.ForHeldWrites(volume, size => guests!.Grew(new VolumeKey(domain.Uuid, volume), size)),
-            node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log)
-        {
-            Mapped = mapped, PrefersSockets = way.PrefersSockets,
-        };
-        guests = new GuestService(
+        var guests = new GuestService(
             path => new UnixQmpTransport(path),
-            path => activator.FindBySocket(node.Links.Resolve(path)) is { ReadOnly: false } active
-                ? new VolumeKey(domain.Uuid, active.Volume) : null,
-            growth, new StorageProbe(domain.Uuid, membership, maps, () => activator), policy, ThisHost.BootClock, new MonitorInstruments(metrics.Meter), log)
+            path => active.FindBySocket(node.Links.Resolve(path)) is { ReadOnly: false } found
+                ? new VolumeKey(domain.Uuid, found.Volume) : null,
+            growth, new StorageProbe(domain.Uuid, membership, maps, active), policy, ThisHost.BootClock,
+            new MonitorInstruments(metrics.Meter), log)
         {
             Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, Libvirt = new SystemLibvirt(ThisHost.BootClock),
             SpareBytes = () => growth.SpareBytes,
         };
+        var exporter = new VolumeExporter(
+            domain, maps, active, way.Server(node.GuestGroup),
+            volume => growth.ForHeldWrites(volume, size => guests.Grew(new VolumeKey(domain.Uuid, volume), size)),
+            node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log)
+        {
+            Mapped = mapped, PrefersSockets = way.PrefersSockets,
+        };
+        var activator = new VolumeActivator(domain, membership, maps, active, exporter, ThisHost.BootClock, log);
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
@@ -76,7 +78,8 @@ static class VolumeGroupParts
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {
-            Space = space, Background = paths.RunAsync, WarmUpCommit = CommitWarmup.RunAsync, DataPath = way.Describe(),
+            Space = space, Background = [new("path monitoring", paths.RunAsync)], WarmUpCommit = CommitWarmup.RunAsync,
+            DataPath = way.Describe(),
             Guard = () => GuardHolds(options, domain, activator, log),
         };
     }
@@ -121,9 +124,9 @@ static class VolumeGroupParts
 
     /// <returns>Null where nothing waits that this process does not serve itself.</returns>
     static HoldGuard? GuardHolds(NodeOptions options, PoolDomain domain, VolumeActivator activator, Microsoft.Extensions.Logging.ILogger log) =>
-        activator.Mapped is { MapsNew: true } mapped && (mapped.HoldsNew || mapped.HasHolds(domain.Group.Uuid))
+        activator.Exporter.Mapped is { MapsNew: true } mapped && (mapped.HoldsNew || mapped.HasHolds(domain.Group.Uuid))
         ? HoldGuard.Start(
             TimeSpan.FromSeconds(options.HoldLimitSeconds), DeviceMapper.LockOf(domain.Uuid), LvmDeviceName.UuidsOf(domain.Group.Uuid),
-            () => activator.HasRestored, ThisHost.BootClock, log)
+            () => activator.Restorer.HasRestored, ThisHost.BootClock, log)
         : null;
 }

@@ -9,9 +9,11 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>Gets space for a volume of this host: asks the SPM, loads the answer's segments.</summary>
 /// <remarks>Thresholds (before the end) and held writes (behind it) come here; both name absolute sizes, so neither gets in the other's way.</remarks>
 sealed class VolumeGrowth(
-    Guid domain, Membership membership, Func<VolumeActivator> activator, IClusterTransport transport, Func<LeaderRoute> leader, GrowthPolicy policy)
-    : IExtendRequests
+    PoolDomain domain, Membership membership, ActiveVolumes volumes, IClusterTransport transport, Func<LeaderRoute> leader,
+    GrowthPolicy policy) : IExtendRequests
 {
+    readonly SegmentLoader segments = new(domain, volumes);
+
     /// <summary>R24: numbers this host's requests; null for none.</summary>
     public RequestIds? Ids { get; init; }
 
@@ -39,7 +41,7 @@ sealed class VolumeGrowth(
         try
         {
             // A device that was added since is one this host has not said it sees.
-            if (answer.Refusal?.Code == RefusalCode.NoSpace && await activator().LookForDevicesAsync())
+            if (answer.Refusal?.Code == RefusalCode.NoSpace && await segments.LookForDevicesAsync())
             {
                 answer = await TryOnceAsync(volume, absoluteBytes, stop, byPerson);
             }
@@ -64,8 +66,9 @@ sealed class VolumeGrowth(
         {
             return (null, Refusal.Unavailable(nobody.Why));
         }
-        var highestEpoch = activator().Find(volume)?.Export.Table.Epoch;
-        var request = new ExtendVolumeRequest(absoluteBytes, membership.Identity.HostId, membership.Generation, highestEpoch, Ids?.Next(), activator().Devices, byPerson)
+        var highestEpoch = volumes.Find(volume)?.Export.Table.Epoch;
+        var request = new ExtendVolumeRequest(
+            absoluteBytes, membership.Identity.HostId, membership.Generation, highestEpoch, Ids?.Next(), domain.Devices.Seen, byPerson)
         {
             Volume = $"{volume}",
         };
@@ -82,7 +85,7 @@ sealed class VolumeGrowth(
             return (objection ?? await LoadAsync(volume, absoluteBytes, reply)) is { } refusal ? (null, refusal) : (reply, null);
         }
         catch (Refusal capped)
-            when (capped.Code == RefusalCode.Invalid && !byPerson && absoluteBytes > activator().Find(volume)?.NominalBytes)
+            when (capped.Code == RefusalCode.Invalid && !byPerson && absoluteBytes > volumes.Find(volume)?.NominalBytes)
         {
             return (null, Refusal.NoSpace(
                 "its image is fragmented, and the SPM runs an earlier release, which does not extend it beyond 1.1 times its virtual "
@@ -112,7 +115,7 @@ sealed class VolumeGrowth(
     {
         try
         {
-            var objection = reply.Volume == volume.ToString() ? await activator().ObjectionAsync(reply) : null;
+            var objection = reply.Volume == volume.ToString() ? await segments.ObjectionAsync(reply) : null;
             if (objection is not null)
             {
                 OnObjection?.Invoke();
@@ -139,10 +142,10 @@ sealed class VolumeGrowth(
             return Refusal.Unavailable(
                 "this node does not currently hold its host id, so replies from the SPM are not loaded. Active volumes keep working.");
         }
-        return await activator().GrowAsync(volume, reply) switch
+        return await segments.GrowAsync(volume, reply) switch
         {
             // Another answer overtook this one and brought at least as much.
-            GrowOutcome.Refused when activator().Find(volume)?.Export.Table.AllocatedBytes >= absoluteBytes => null,
+            GrowOutcome.Refused when volumes.Find(volume)?.Export.Table.AllocatedBytes >= absoluteBytes => null,
             GrowOutcome.Refused refused => Refusal.Conflict(refused.Message),
             _ => null,
         };
@@ -151,13 +154,13 @@ sealed class VolumeGrowth(
     public async ValueTask<ExtendAnswer> AskAsync(VolumeKey volume, long absoluteBytes, CancellationToken stop)
     {
         // When the pool has not the whole chunk any more, one extent still keeps the guest going.
-        var least = (activator().Find(volume.Volume)?.Export.AllocatedBytes ?? absoluteBytes) + policy.ExtentBytes;
+        var least = (volumes.Find(volume.Volume)?.Export.AllocatedBytes ?? absoluteBytes) + policy.ExtentBytes;
         var (reply, refusal) = await GrowToFitAsync(volume.Volume, Math.Min(least, absoluteBytes), absoluteBytes, stop);
         return reply is not null ? new ExtendAnswer.Extended(Writable(volume.Volume, reply)) : new ExtendAnswer.Refused(refusal!.Message);
     }
 
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
-        new(volume.Domain == domain && activator().Find(volume.Volume) is { } there
+        new(volume.Domain == domain.Uuid && volumes.Find(volume.Volume) is { } there
             ? new VolumeSizes(there.Export.AllocatedBytes, there.Export.SizeBytes, NominalBytes: WritableAtNominal(there))
             : null);
 
@@ -168,7 +171,7 @@ sealed class VolumeGrowth(
     /// <param name="grew">Told the new size, so that the guest's threshold follows.</param>
     public IGrowthRequests ForHeldWrites(Guid volume, Action<long> grew) => new GrowthCallback(async (wanted, stop) =>
     {
-        var there = activator().Find(volume);
+        var there = volumes.Find(volume);
         var target = there is null ? wanted : policy
             .Plan(there.Export.AllocatedBytes, WritableAtNominal(there), there.Export.SizeBytes, 0, TimeSpan.Zero, wanted, 0).TargetBytes;
         var (reply, refusal) = await GrowToFitAsync(volume, wanted, Math.Max(target, wanted), stop);
@@ -183,7 +186,7 @@ sealed class VolumeGrowth(
     /// <summary>As much as would be good to have; when the pool has not that much, what is needed at least.</summary>
     async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> GrowToFitAsync(Guid volume, long neededBytes, long targetBytes, CancellationToken stop)
     {
-        var active = activator().Find(volume);
+        var active = volumes.Find(volume);
         var there = active?.Export;
         var reserve = there?.ReserveBytes ?? 0;
         // R45: the reserve alone does not take a volume beyond its nominal size.
@@ -206,5 +209,5 @@ sealed class VolumeGrowth(
     }
 
     /// <summary>How far its guest may write by now.</summary>
-    long Writable(Guid volume, ExtendVolumeReply reply) => activator().Find(volume)?.Export.AllocatedBytes ?? reply.AllocatedBytes;
+    long Writable(Guid volume, ExtendVolumeReply reply) => volumes.Find(volume)?.Export.AllocatedBytes ?? reply.AllocatedBytes;
 }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
@@ -30,13 +29,15 @@ sealed class LocalNode : INodeService
     readonly NodeTasks tasks;
     readonly LocalHistory history;
     readonly (string Name, string Url) self;
-    ImmutableArray<ActiveVolumeReply> active = [];
+    readonly OpenVolumes active;
     Look last = new(new PoolSpace(0, 0, 0, Formats.Domain.SpaceTags.Default, 1), 0, []);
 
     public LocalNode(
-        ILocalStore store, LocalStoragePool pool, GuestService guests, GrowthRefusals refused, SpaceMonitor space, LocalHistory history, (string Name, string Url) self, Func<string> metrics,
-        RequestIds ids, TimeProvider clock, IHooks? hooks = null)
+        ILocalStore store, LocalStoragePool pool, OpenVolumes active, GuestService guests, GrowthRefusals refused, SpaceMonitor space,
+        LocalHistory history, (string Name, string Url) self, Func<string> metrics, RequestIds ids, TimeProvider clock,
+        IHooks? hooks = null)
     {
+        this.active = active;
         this.hooks = new PoolHooks(hooks, volume => Task.FromResult<string?>(LocalDescription.PathOf(volume, store)));
         hooked = new HookedPool(pool, this.hooks, pool);
         (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics, this.clock) = (store, pool, guests, refused, space, history, self, metrics, clock);
@@ -82,7 +83,7 @@ sealed class LocalNode : INodeService
         return new StatusReply(
             $"{store.Uuid}", 0, self.Name, HostLook.Leading, null, null, Endless, 0, self.Name, self.Url, null, now.Space.FreeBytes, 0, 0,
             "none needed", 0, 0, 0, 0,
-            active, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), null, self.Url, NodeAddress.IsForOwnHostOnly(self.Url),
+            active.All, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), null, self.Url, NodeAddress.IsForOwnHostOnly(self.Url),
             Time: DateTimeOffset.UtcNow, Ranked: warnings, Kind: store.Kind);
     }
 
@@ -139,7 +140,7 @@ sealed class LocalNode : INodeService
     async Task<VolumeReply> ResizeAsync(VolumeChange.Resize asked, CancellationToken stop)
     {
         var volume = await hooked.AskAsync(asked, null, stop);
-        if (active.FirstOrDefault(one => one.Volume == volume.Volume) is { } open)
+        if (active.All.FirstOrDefault(one => one.Volume == volume.Volume) is { } open)
         {
             await LookAsync();
             await LocalResize.TellAsync(guests, Guid.Parse(volume.Volume), open.Socket, volume.VirtualSizeBytes);
@@ -157,7 +158,7 @@ sealed class LocalNode : INodeService
             var now = new LocalSpace(store).Of(there, volumes);
             space.Saw(now);
             last = new Look(now, volumes.Count, there.Warnings);
-            active = [.. volumes.Where(volume => volume.Use != VolumeUse.None).Select(volume => new ActiveVolumeReply(
+            active.All = [.. volumes.Where(volume => volume.Use != VolumeUse.None).Select(volume => new ActiveVolumeReply(
                 volume.Name, volume.Use == VolumeUse.Read, store.PathOf(volume), volume.AllocatedBytes, Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes), 0, 0))];
         }
         catch (Exception failed) when (failed is IOException or Refusal)

@@ -44,18 +44,19 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
         NodeParts.PrepareSockets(options, sockets);
         var (clock, history) = (ThisHost.BootClock, new LocalHistory(options.Name!, ThisHost.BootClock));
         var (ports, refusals) = (LocalPlace.Ports(options.Name!, sockets), new GrowthRefusals(clock) { History = history });
-        LocalNode? node = null;
-        ActiveVolumeReply? Find(VolumeKey volume) => volume.Domain == store.Uuid ? node!.Status().Active.FirstOrDefault(active => active.Volume == $"{volume.Volume}") : null;
+        var open = new OpenVolumes();
+        ActiveVolumeReply? Find(VolumeKey volume) => volume.Domain == store.Uuid ? open.Find(volume.Volume) : null;
         var guests = new GuestService(
-            path => new UnixQmpTransport(path), path => node!.Status().Active.FirstOrDefault(active => active.Socket == path) is { } active ? new VolumeKey(store.Uuid, Guid.Parse(active.Volume)) : null,
+            path => new UnixQmpTransport(path), path => open.At(path) is { } volume ? new VolumeKey(store.Uuid, volume) : null,
             new WaitingGuests(store.Place, async () => (await store.SpaceAsync()).FreeBytes, volume => Find(volume)?.MaximumBytes, refusals, clock),
             new LocalProbe(ports.Files, volume => Find(volume)?.Socket), GrowthPolicy.Default, clock, new MonitorInstruments(metrics.Meter), log)
         {
             Roll = new WatchedGuestsFile(sockets, BootId.Read()), History = history, GrowsAlone = volume => Find(new VolumeKey(store.Uuid, volume))?.AllocatedBytes ?? 0,
         };
         var space = new SpaceMonitor(clock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
-        node = new LocalNode(
-            store, new LocalStoragePool(store, ports), guests, refusals, space, history, (options.Name!, address.Url), page.Read, new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
+        var node = new LocalNode(
+            store, new LocalStoragePool(store, ports), open, guests, refusals, space, history, (options.Name!, address.Url), page.Read,
+            new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
             ThisHost.Hooks(log.Warn)) { Backups = new BackupAges(options.State, store.Uuid, metrics.Meter, clock) };
         metrics.Readings = () => new NodeReadings(
             HostLook.Leading, 0, null, node.Seen.Space.FreeBytes, node.Seen.Volumes, 0, false, SizeBytes: node.Seen.Space.SizeBytes,

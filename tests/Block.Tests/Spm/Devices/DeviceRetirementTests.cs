@@ -138,7 +138,7 @@ public sealed class DeviceRetirementTests
         {
             host = await pool.JoinAsync(kernel);
             await pool.RefusedAsync(new RemoveDeviceRequest("b"), "does not serve it");
-            await host.Activator.RestoreAsync();
+            await host.Activator.Restorer.RestoreAsync();
         }
         await pool.Pool.AskAsync(new RemoveDeviceRequest("b"));
 

@@ -1,8 +1,15 @@
+using Microsoft.Extensions.Logging;
+
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Ends the use of a volume on this host.</summary>
-sealed partial class VolumeActivator
+/// <summary>Deactivates a volume on request, and clears its activation map entry once no write can land (R8, R11).</summary>
+sealed class VolumeDeactivator(
+    PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeRestorer restorer, TimeProvider clock,
+    ILogger log)
 {
+    /// <summary>How long a deactivation waits for writes that the device has not returned.</summary>
+    public static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>udev opens a map for a moment whenever a program that wrote to it closes it, and the kernel removes no open one. A guest has it open for longer.</summary>
     static readonly TimeSpan ScanLimit = TimeSpan.FromSeconds(5);
 
@@ -23,13 +30,33 @@ sealed partial class VolumeActivator
         }
     }
 
+    public async Task TryForgetAsync(ActiveVolume there)
+    {
+        try
+        {
+            await ForgetAsync(there);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException)
+        {
+            // The lease ends with this life of the host id; the entry is cleared when the node comes back.
+            log.Warn(failed.Message);
+        }
+    }
+
+    /// <summary>Drops the volume and the hold on its slot from memory. Nothing is written to the LUN.</summary>
+    public void Remove(ActiveVolume there)
+    {
+        active.Remove(there.Volume);
+        maps.Release(there.Slot);
+    }
+
     /// <returns>Why not, where the kernel maps the volume and has it open; null when it is done.</returns>
     async Task<Refusal?> TryDeactivateAsync(Guid volume, int? slot, bool force)
     {
-        await changing.WaitAsync();
+        await active.Changing.WaitAsync();
         try
         {
-            if (!active.TryGetValue(volume, out var there))
+            if (active.Find(volume) is not { } there)
             {
                 return await ClearLeftoverAsync(slot);
             }
@@ -39,7 +66,7 @@ sealed partial class VolumeActivator
             }
             // The server first: what is held stays unanswered, so a guest that is still there sends it again instead of seeing an error.
             await there.Served.DisposeAsync();
-            if (await there.Export.DeactivateAsync(DeactivationLimit) is DeactivateOutcome.StillWriting still)
+            if (await there.Export.DeactivateAsync(DrainTimeout) is DeactivateOutcome.StillWriting still)
             {
                 // R8, R11: the entry stays for as long as a write may land.
                 throw Refusal.Unavailable(
@@ -51,7 +78,7 @@ sealed partial class VolumeActivator
         }
         finally
         {
-            changing.Release();
+            active.Changing.Release();
         }
     }
 
@@ -68,7 +95,7 @@ sealed partial class VolumeActivator
         {
             return null;
         }
-        if (waiting.Contains(slot))
+        if (restorer.IsPending(slot))
         {
             throw Refusal.Unavailable(
                 "this node will serve the volume again once the SPM has resolved an interrupted commit; try again then.");
@@ -100,5 +127,41 @@ sealed partial class VolumeActivator
         {
             maps.Release(slot);
         }
+    }
+
+    /// <returns>Why not: it is open. Null when it is done.</returns>
+    async Task<Refusal?> UnmapAsync(ActiveVolume there, bool force)
+    {
+        var outcome = await there.Export.DeactivateAsync(DrainTimeout);
+        if (outcome is DeactivateOutcome.Open && force)
+        {
+            // R8: nothing reaches its extents any more, whoever goes on writing.
+            outcome = await there.Export.CutOffAsync(DrainTimeout);
+        }
+        if (outcome is DeactivateOutcome.StillWriting)
+        {
+            throw Refusal.Unavailable($"volume {there.Volume}: writes are still in flight on the device. "
+                + "It stays marked active on the LUN; deactivate it again when the storage responds.");
+        }
+        if (outcome is not DeactivateOutcome.Returned)
+        {
+            return Refusal.Conflict($"volume {there.Volume} is open on this host: "
+                + $"stop the guest or program that has {there.Served.SocketPath} open, then deactivate it again.");
+        }
+        await ForgetAsync(there);
+        return null;
+    }
+
+    /// <summary>Every write has returned. The lease before the entry: without one its place may become another volume's.</summary>
+    async Task ForgetAsync(ActiveVolume there)
+    {
+        if (there.Lease is { } lease && await lease.ReleaseAsync() is { } why)
+        {
+            throw Refusal.Unavailable(
+                $"the lease of volume {there.Volume} was not released: {why}. Deactivate it again when the storage responds.");
+        }
+        // Forgotten only when the LUN says so, too: otherwise nobody could clear the entry when this write fails.
+        await maps.SetAsync(there.Slot, ActivationMode.Inactive, membership.Generation);
+        Remove(there);
     }
 }

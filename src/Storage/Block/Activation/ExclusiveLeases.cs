@@ -1,9 +1,12 @@
+using Microsoft.Extensions.Logging;
+
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Volumes that are active only while their lease is held.</summary>
-sealed partial class VolumeActivator
+/// <summary>Acquires the leases of exclusive volumes, and closes a volume when its lease expires.</summary>
+sealed class ExclusiveLeases(
+    PoolDomain domain, Membership membership, ActiveVolumes active, VolumeDeactivator deactivator, TimeProvider clock, ILogger log)
 {
-    async Task<VolumeLease?> LeaseForAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive)
+    public async Task<VolumeLease?> LeaseForAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive)
     {
         if (exclusive)
         {
@@ -22,35 +25,8 @@ sealed partial class VolumeActivator
         return null;
     }
 
-    /// <summary>Every write has returned. The lease before the entry: without one its place may become another volume's.</summary>
-    async Task ForgetAsync(ActiveVolume there)
-    {
-        if (there.Lease is { } lease && await lease.ReleaseAsync() is { } why)
-        {
-            throw Refusal.Unavailable(
-                $"the lease of volume {there.Volume} was not released: {why}. Deactivate it again when the storage responds.");
-        }
-        // Forgotten only when the LUN says so, too: otherwise nobody could clear the entry when this write fails.
-        await maps.SetAsync(there.Slot, ActivationMode.Inactive, membership.Generation);
-        active.TryRemove(there.Volume, out _);
-        maps.Release(there.Slot);
-    }
-
-    async Task TryForgetAsync(ActiveVolume there)
-    {
-        try
-        {
-            await ForgetAsync(there);
-        }
-        catch (Exception failed) when (failed is Refusal or IOException)
-        {
-            // The lease ends with this life of the host id; the entry is cleared when the node comes back.
-            log.Warn(failed.Message);
-        }
-    }
-
     /// <summary>An exclusive volume's guest stops writing when the lease does: it may be another host's from the deadline on.</summary>
-    async Task WatchAsync(ActiveVolume there, VolumeLease lease)
+    public async Task WatchAsync(ActiveVolume there, VolumeLease lease)
     {
         await lease.LapsedAsync();
         if (!there.Export.IsClosed)
@@ -59,7 +35,7 @@ sealed partial class VolumeActivator
                 + "and the volume lease expires with it");
         }
         // Also when a deactivation has begun: while it waits for a write, the lease may lapse, and R21 wants everything disarmed once that returned.
-        var returned = there.Export.DeactivateAsync(DeactivationLimit);
+        var returned = there.Export.DeactivateAsync(VolumeDeactivator.DrainTimeout);
         await lease.EndAsync(async () =>
         {
             if (await returned is DeactivateOutcome.StillWriting still)
@@ -68,20 +44,19 @@ sealed partial class VolumeActivator
             }
         });
         await there.Served.DisposeAsync();
-        await changing.WaitAsync();
+        await active.Changing.WaitAsync();
         try
         {
-            if (!ended && ReferenceEquals(Find(there.Volume), there))
+            if (!active.IsClosed && ReferenceEquals(active.Find(there.Volume), there))
             {
-                await TryForgetAsync(there);
+                await deactivator.TryForgetAsync(there);
                 // An entry that could not be cleared is cleared with the next life of the host id, or by another deactivation.
-                active.TryRemove(there.Volume, out _);
-                maps.Release(there.Slot);
+                deactivator.Remove(there);
             }
         }
         finally
         {
-            changing.Release();
+            active.Changing.Release();
         }
     }
 }

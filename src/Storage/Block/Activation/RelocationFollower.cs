@@ -1,22 +1,22 @@
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>R43: follows the read-only volumes that the SPM has moved off a LUN.</summary>
-sealed partial class VolumeActivator
+sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVolumes active, TimeProvider clock)
 {
     /// <returns>Why this host may still use former extents of a volume; null when it does not.</returns>
     public async Task<string?> FollowAsync()
     {
-        await changing.WaitAsync();
+        await active.Changing.WaitAsync();
         try
         {
             var view = await LunReader.SettledViewAsync(domain, clock);
-            foreach (var there in active.Values)
+            foreach (var there in active.All)
             {
                 await FollowAsync(there, view.Group);
             }
             // R44: the kernel may map a volume that this node does not serve.
             var unserved = (await maps.ReadOwnAsync()).Active().Where(entry => entry.Mode != ActivationMode.Working)
-                .Select(entry => (int?)entry.Slot).Except(active.Values.Select(there => (int?)there.Slot)).ToHashSet();
+                .Select(entry => (int?)entry.Slot).Except(active.All.Select(there => (int?)there.Slot)).ToHashSet();
             return view.Volumes.FirstOrDefault(volume => unserved.Contains(volume.Tags.Slot)) is { } left
                 ? $"volume {left.Name} is marked active there, but the node does not serve it. Deactivate it." : null;
         }
@@ -26,12 +26,12 @@ sealed partial class VolumeActivator
         }
         finally
         {
-            changing.Release();
+            active.Changing.Release();
         }
     }
 
     /// <summary>The commit that relocates it may have an unknown outcome, and can then take effect until the next takeover.</summary>
-    static void RefuseRelocating(VolumeGroup group, Guid volume)
+    public static void RefuseRelocating(VolumeGroup group, Guid volume)
     {
         if (IsDraining(group) && VolumeTags.CopyOf(volume, group.Epoch ?? 0) is var tag
             && group.LogicalVolumes.Any(lv => lv.Tags.Contains(tag)))
@@ -40,10 +40,10 @@ sealed partial class VolumeActivator
         }
     }
 
-    static bool IsDraining(VolumeGroup group) => group.PhysicalVolumes.Any(pv => !pv.IsAllocatable);
+    public static bool IsDraining(VolumeGroup group) => group.PhysicalVolumes.Any(pv => !pv.IsAllocatable);
 
     /// <exception cref="Refusal">Its table differs from the metadata and cannot be replaced.</exception>
-    async Task FollowAsync(ActiveVolume there, VolumeGroup group)
+    public async Task FollowAsync(ActiveVolume there, VolumeGroup group)
     {
         var live = there.Export.Table;
         if (!IsDraining(group) || live.Seqno >= group.Seqno || group.Find($"{there.Volume}") is not { } lv)

@@ -1,16 +1,18 @@
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Changes what this host may do with a volume that a guest has open.</summary>
-sealed partial class VolumeActivator
+/// <summary>Switches a volume between read-only and writable while a guest has it open.</summary>
+sealed class AccessModes(
+    PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, ExclusiveLeases leases,
+    RelocationFollower relocation, TimeProvider clock)
 {
     /// <summary>The entry always allows at least what the export does. The size follows the slot.</summary>
     /// <param name="alone">For writing: no other host may even read it.</param>
     public async Task TurnAsync(Guid volume, bool readOnly, bool alone)
     {
-        await changing.WaitAsync();
+        await active.Changing.WaitAsync();
         try
         {
-            if (ended || Find(volume) is not { Export.IsClosed: false } there)
+            if (active.IsClosed || active.Find(volume) is not { Export.IsClosed: false } there)
             {
                 throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
             }
@@ -22,24 +24,24 @@ sealed partial class VolumeActivator
             else
             {
                 var view = there.ReadOnly ? await RaiseAsync(there, alone) : await LunReader.ViewAsync(domain);
-                await FollowAsync(there, view.Group);
+                await relocation.FollowAsync(there, view.Group);
                 var (found, extent) = (view.Find($"{volume}"), view.Group.ExtentSizeBytes);
-                var size = Math.Min(SizeOf(found, view.Group), there.Export.AddressableBytes);
+                var size = Math.Min(VolumeExporter.SizeOf(found, view.Group), there.Export.AddressableBytes);
                 await there.Export.TurnAsync(readOnly, Math.Max(size, DomainView.MaximumBytes(found, extent)));
                 there = there with { NominalBytes = DomainView.NominalBytes(found, extent) };
             }
-            active[volume] = there with { ReadOnly = readOnly };
+            active.Put(there with { ReadOnly = readOnly });
         }
         finally
         {
-            changing.Release();
+            active.Changing.Release();
         }
     }
 
     /// <inheritdoc cref="ILiveVolume.StandByAsync"/>
     public async Task StandByAsync(Guid volume, bool holdsReads)
     {
-        var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
+        var there = active.Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
         if (!await there.Export.StandByAsync(async () => TableOf(await LunReader.SettledViewAsync(domain, clock), volume), holdsReads))
         {
             throw Refusal.Conflict($"volume {volume} is mapped without a tail device, which a migration needs. Deactivate it if it was "
@@ -48,7 +50,7 @@ sealed partial class VolumeActivator
     }
 
     public async Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) =>
-        (Find(volume)?.Slot ?? (await LunReader.ViewAsync(domain, $"{volume}")).Find($"{volume}").Tags.Slot) is not { } slot ? [] :
+        (active.Find(volume)?.Slot ?? (await LunReader.ViewAsync(domain, $"{volume}")).Find($"{volume}").Tags.Slot) is not { } slot ? [] :
         [
             .. (await maps.ReadAllAsync()).UsersOf(slot)
                 .Where(user => user.Host != maps.HostId && user.Use != SlotUse.Working)
@@ -65,13 +67,14 @@ sealed partial class VolumeActivator
             await RefuseOthersAsync(there, alone);
             var view = await LunReader.SettledViewAsync(domain, clock);
             var volume = GuestDisk.Usable(view.Find($"{there.Volume}"), readOnly: alone, view.Volumes);
-            RefuseRelocating(view.Group, there.Volume);
-            await FollowAsync(there, view.Group);
-            if (volume.Slot!.Format == VolumeFormat.Cow && await there.Export.GrowAsync(TableOf(view, there.Volume)) is GrowOutcome.Refused refused)
+            RelocationFollower.RefuseRelocating(view.Group, there.Volume);
+            await relocation.FollowAsync(there, view.Group);
+            if (volume.Slot!.Format == VolumeFormat.Cow
+                && await there.Export.GrowAsync(TableOf(view, there.Volume)) is GrowOutcome.Refused refused)
             {
                 throw Refusal.Unavailable(refused.Message);
             }
-            await LeaseForAsync(volume, there.Slot, readOnly: false, exclusive: false);
+            await leases.LeaseForAsync(volume, there.Slot, readOnly: false, exclusive: false);
             await WriteStamp.RenewAsync(domain, there.Slot, membership, clock);
             return view;
         }
@@ -92,7 +95,8 @@ sealed partial class VolumeActivator
         }
         if (users.Where(user => user.Host != maps.HostId && (alone || user.Use != SlotUse.ReadOnly)).ToList() is [var other, ..])
         {
-            throw Refusal.Conflict($"volume {there.Volume} is active on {KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name)}; deactivate it there first.");
+            var name = KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
+            throw Refusal.Conflict($"volume {there.Volume} is active on {name}; deactivate it there first.");
         }
     }
 

@@ -1,7 +1,12 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Storage.Block.Activation.Mapped;
+
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>What the machine had active before its node ended, or before a device of it was away.</summary>
-sealed partial class VolumeActivator
+/// <summary>Serves the volumes that are still marked active after the node restarts or a missing device returns.</summary>
+sealed class VolumeRestorer(
+    PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeExporter exporter, TimeProvider clock,
+    ILogger log)
 {
     /// <summary>Something is not served because a device of it is not seen.</summary>
     bool unseen;
@@ -17,6 +22,9 @@ sealed partial class VolumeActivator
     /// <summary>Somebody looks after everything that this machine has active. Until then what waits in the kernel is nobody's here.</summary>
     public bool HasRestored => restored;
 
+    /// <summary>Whether the slot's volume is yet to be restored. The caller holds <see cref="ActiveVolumes.Changing"/>.</summary>
+    public bool IsPending(int slot) => waiting.Contains(slot);
+
     /// <summary>Serves again what this machine had active when its node ended. The guests notice nothing (they reconnect).</summary>
     /// <remarks>
     /// The entries in our map, of this machine and boot, kept the extents ours all the time (R11); the caller holds R7's lock, so
@@ -25,7 +33,7 @@ sealed partial class VolumeActivator
     public async Task RestoreAsync()
     {
         // A deactivation meanwhile would clear an entry that has been read here, and its volume would be served without one.
-        await changing.WaitAsync();
+        await active.Changing.WaitAsync();
         try
         {
             (unseen, seenBefore) = (false, domain.Devices.Seen.Count);
@@ -33,8 +41,20 @@ sealed partial class VolumeActivator
         }
         finally
         {
-            changing.Release();
+            active.Changing.Release();
         }
+    }
+
+    /// <summary>Once a device is seen that was not, or the metadata are settled: serves what is still marked as ours, and ends what is not.</summary>
+    /// <returns>True when it was tried.</returns>
+    public async Task<bool> RestoreLaterAsync()
+    {
+        if (restored && (!unseen || domain.Devices.Seen.Count == seenBefore) || !membership.HasSector)
+        {
+            return false;
+        }
+        await RestoreAsync();
+        return true;
     }
 
     /// <returns>False: what this machine has mapped was not looked through, and nobody looks after what waits there.</returns>
@@ -44,7 +64,7 @@ sealed partial class VolumeActivator
         var mine = await maps.HoldMarkedAsync(waiting);
         GiveUp([.. waiting.Except(mine.Select(entry => entry.Slot))]);
         waiting.UnionWith(mine.Select(entry => entry.Slot));
-        if (mine.Count == 0 && Mapped is not { MapsNew: true })
+        if (mine.Count == 0 && exporter.Mapped is not { MapsNew: true })
         {
             return true;
         }
@@ -59,11 +79,11 @@ sealed partial class VolumeActivator
             log.Warn($"the volumes that were active on this node are not being served yet: {later.Message}");
             return false;
         }
-        var looked = Mapped is not { MapsNew: true } mapped || Sweep(mapped, view, [.. mine.Select(entry => entry.Slot)]);
+        var looked = exporter.Mapped is not { MapsNew: true } mapped || Sweep(mapped, view, [.. mine.Select(entry => entry.Slot)]);
         var others = await maps.ReadAllAsync();
         foreach (var (slot, mode) in mine)
         {
-            if (view.Volumes.FirstOrDefault(v => v.Tags.Slot == slot) is not { } volume || active.ContainsKey(volume.Uuid))
+            if (view.Volumes.FirstOrDefault(v => v.Tags.Slot == slot) is not { } volume || active.Find(volume.Uuid) is not null)
             {
                 GiveUp(slot);
                 continue;
@@ -92,7 +112,7 @@ sealed partial class VolumeActivator
                     looked &= GiveUp(slot, view, volume);
                     continue;
                 }
-                await ServeAsync(view, volume, slot, mode == ActivationMode.ReadOnly, again: true);
+                await exporter.ServeAsync(view, volume, slot, mode == ActivationMode.ReadOnly, again: true);
                 waiting.Remove(slot);
                 log.Say($"serving volume {volume.Name} again");
             }
@@ -117,7 +137,7 @@ sealed partial class VolumeActivator
         GiveUp(slot);
         try
         {
-            Mapped?.FailWaiting(view.Group, view.Group.Find(volume.Name)!);
+            exporter.Mapped?.FailWaiting(view.Group, view.Group.Find(volume.Name)!);
             return true;
         }
         catch (IOException failed)
@@ -138,15 +158,26 @@ sealed partial class VolumeActivator
         }
     }
 
-    /// <summary>Once a device is seen that was not, or the metadata are settled: serves what is still marked as ours, and ends what is not.</summary>
-    /// <returns>True when it was tried.</returns>
-    public async Task<bool> RestoreLaterAsync()
+    /// <summary>R11: maps that no entry covers, before anything is served again: their extents may be other volumes' by now.</summary>
+    /// <returns>False when they could not be looked through.</returns>
+    bool Sweep(VolumeMaps mapped, DomainView view, HashSet<int> marked)
     {
-        if (restored && (!unseen || domain.Devices.Seen.Count == seenBefore) || !membership.HasSector)
+        try
         {
+            var covered = view.Volumes.Where(volume => volume.Tags.Slot is { } slot && marked.Contains(slot)).Select(volume => volume.Name)
+                .Concat(active.All.Select(there => view.Find(there.Volume)?.Name)).ToHashSet();
+            SegmentTable? TableOf(LogicalVolume lv) =>
+                domain.Devices.Missing(view.Group, lv) is null ? domain.Devices.Table(view.Group, lv) : null;
+            foreach (var note in mapped.Sweep(view.Group, lv => covered.Contains(lv.Name), TableOf))
+            {
+                log.Warn(note);
+            }
+            return true;
+        }
+        catch (IOException failed)
+        {
+            log.Warn($"the device-mapper maps of an earlier run could not be checked: {failed.Message}");
             return false;
         }
-        await RestoreAsync();
-        return true;
     }
 }

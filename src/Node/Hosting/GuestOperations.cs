@@ -1,0 +1,13 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>The services that operate on this host's running guests: live tasks, attachments and the libvirt integration.</summary>
+sealed record GuestOperations(
+    GuestTasks Tasks, TaskRecovery Recovery, ManagedDisks Attachments, LibvirtGuests Libvirt, IdleAttachments Idle)
+{
+    public IReadOnlyList<BackgroundLoop> Background =>
+        [new("guest task recovery", Recovery.RunAsync), new("attachments", Attachments.RunAsync), new("libvirt guests", Libvirt.RunAsync)];
+}

@@ -1,0 +1,42 @@
+namespace OvirtSpm.Storage.Block.Activation;
+
+/// <summary>Validates the SPM's reply to an extend, and loads its segments into the active volume (R12).</summary>
+sealed class SegmentLoader(PoolDomain domain, ActiveVolumes active)
+{
+    readonly AnswerCheck answers = new(domain);
+
+    /// <summary>Reads the metadata, and looks for devices that were added.</summary>
+    /// <returns>True when this host sees more than before.</returns>
+    public async Task<bool> LookForDevicesAsync()
+    {
+        var before = domain.Devices.Seen.Count;
+        await domain.ReadMetadataAsync();
+        return domain.Devices.Seen.Count > before;
+    }
+
+    /// <inheritdoc cref="AnswerCheck.ObjectionAsync"/>
+    public ValueTask<Refusal?> ObjectionAsync(ExtendVolumeReply reply) => answers.ObjectionAsync(reply);
+
+    /// <summary>Loads the segments of an extend's answer (R12).</summary>
+    public async Task<GrowOutcome?> GrowAsync(Guid volume, ExtendVolumeReply reply)
+    {
+        if (active.Find(volume) is not { } there)
+        {
+            return null;
+        }
+        if (reply.Segments.Any(segment => !domain.Devices.Seen.Contains(segment.PvUuid)))
+        {
+            // Added to the domain since this host last looked.
+            await domain.ReadMetadataAsync();
+        }
+        var segments = reply.Segments.Select(segment => domain.Devices.Segment(reply.Volume, segment));
+        try
+        {
+            return await there.Export.GrowAsync(new SegmentTable(segments, reply.Epoch, reply.Seqno));
+        }
+        catch (IOException failed)
+        {
+            throw Refusal.Unavailable($"volume {volume} has grown, but its device on this host has not: {failed.Message} Try again.");
+        }
+    }
+}

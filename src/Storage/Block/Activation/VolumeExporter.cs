@@ -1,0 +1,114 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Storage.Block.Activation.Mapped;
+using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.Storage.Block.Activation;
+
+/// <summary>Opens a volume's data path: an NBD export or a device-mapper device. The caller has marked the volume active.</summary>
+sealed class VolumeExporter(
+    PoolDomain domain, ActivationMaps maps, ActiveVolumes active, IVolumeServer server, Func<Guid, IGrowthRequests> growth,
+    string socketDirectory, TimeSpan holdLimit, TimeProvider clock, ExportMetrics metrics, ILogger log)
+{
+    /// <summary>A few reads; a volume without a reserve is better than one that keeps others waiting.</summary>
+    static readonly TimeSpan ImageEndLimit = TimeSpan.FromSeconds(2);
+
+    /// <summary>Where the kernel maps volumes; null where this process serves them all.</summary>
+    public VolumeMaps? Mapped { get; init; }
+
+    /// <summary>QEMU runs as a user that may open sockets. Only a manager, such as libvirt, gives it access to block devices.</summary>
+    public bool PrefersSockets { get; init; }
+
+    public string SocketOf(Guid volume) => Path.Combine(socketDirectory, $"{volume}.sock");
+
+    public void RefuseMappedExclusive(bool exclusive)
+    {
+        if (exclusive && Mapped is { MapsNew: true, IsOptional: false })
+        {
+            // R12: nobody asks the deadline before a write that goes straight to the kernel.
+            throw Refusal.Invalid("a volume activated through device-mapper could accept writes after its lease has expired, "
+                + "so it cannot be exclusive: start the node with --activation nbd.");
+        }
+    }
+
+    /// <param name="again">A former life of this node had it active. A guest may wait at its socket.</param>
+    public async Task<ActiveVolume> ServeAsync(
+        DomainView view, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false,
+        DataRoute route = DataRoute.Default)
+    {
+        var group = view.Group;
+        maps.RefuseFenced(group);
+        var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
+        var mayTurn = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
+        var table = domain.Devices.Table(group, group.Find(volume.Name)!);
+        var (size, nominal) = (SizeOf(volume, group), DomainView.NominalBytes(volume, group.ExtentSizeBytes));
+        var socket = SocketOf(volume.Uuid);
+        // A map would show that rest, and the next extend would zero what a guest has written there.
+        var isCutShort = table.AllocatedBytes > size;
+        var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
+        var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
+        // A device has a fixed size, and a flat volume's maximum rises with each internal snapshot.
+        onSocket |= volume.Slot?.IsFlat() == true;
+        onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && server.IsAwaited(socket);
+        if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv
+            && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
+        {
+            if (isCutShort && !again)
+            {
+                throw Refusal.Conflict($"cannot map volume {volume.Name}: an extend operation on it was interrupted. "
+                    + $"Run 'spm volume extend {volume.Name} {table.AllocatedBytes}' first.");
+            }
+            if (lease is not null)
+            {
+                throw Refusal.Conflict($"volume {volume.Name} is open on this host as a device-mapper device, which cannot be exclusive. "
+                    + "Stop the program that has it open, then activate the volume again.");
+            }
+            table = isCutShort ? new SegmentTable(table.Locate(0, size), table.Epoch, table.Seqno) : table;
+            await (again && RelocationFollower.IsDraining(group) ? mapped.RelocateAsync(group, lv, table) : Task.CompletedTask);
+            var map = await mapped.OpenAsync(
+                group, lv, table, size, readOnly, isThin: isManaged || volume.Slot is { Format: VolumeFormat.Cow },
+                new TailOptions(holdLimit, growth(volume.Uuid), metrics, log)
+                    { NominalBytes = () => active.Find(volume.Uuid)?.NominalBytes ?? nominal },
+                () => WrittenAsync(volume, table), mayTurn);
+            return active.Put(new ActiveVolume(volume.Uuid, slot, readOnly, map, map) { NominalBytes = nominal });
+        }
+        var options = new VolumeExportOptions(volume.Name, readOnly ? DomainView.MaximumBytes(volume, group.ExtentSizeBytes) : size)
+        {
+            ReadOnly = readOnly,
+            MayTurn = mayTurn,
+            AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0
+                : Math.Max(size, CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes)),
+            HoldLimit = holdLimit,
+            Issue = lease is null ? null : lease.Issue,
+        };
+        var export = new VolumeExport(options, table, domain.Lun.SectorSize, growth(volume.Uuid), clock, metrics);
+        var served = server.Serve(socket, export);
+        return active.Put(new ActiveVolume(volume.Uuid, slot, readOnly, export, served, lease)
+            { NominalBytes = nominal, IsFlat = volume.Slot.IsFlatCow() });
+    }
+
+    /// <remarks>QEMU resizes and snapshots a flat volume without notice, so only the SPM enforces its limit.</remarks>
+    public static long SizeOf(VolumeInfo volume, VolumeGroup group) => Math.Max(
+        DomainView.LimitBytes(volume, group.ExtentSizeBytes),
+        volume.Slot.IsFlatCow() ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0);
+
+    /// <summary>Up to where a volume that nobody has open is in use: all of it, where its image does not say.</summary>
+    async ValueTask<long> WrittenAsync(VolumeInfo volume, SegmentTable table)
+    {
+        if (volume.Slot is not { Format: VolumeFormat.Cow })
+        {
+            return table.AllocatedBytes;
+        }
+        try
+        {
+            var image = new TimedImage(new VolumeImage(table), ImageEndLimit, clock);
+            return (await Qcow2End.FindAsync(image).AsTask().WaitAsync(ImageEndLimit, clock)).EndOffset;
+        }
+        catch (Exception unknown) when (unknown is Qcow2Refused or IOException or TimeoutException)
+        {
+            // Whoever opens it is told; here it only means that none of it is a reserve.
+            return table.AllocatedBytes;
+        }
+    }
+}
