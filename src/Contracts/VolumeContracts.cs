@@ -43,7 +43,8 @@ public sealed record VolumeReply(
     public bool? Snapshot { get; init; }
 
     /// <summary>The answer to a merge that was done before: nothing is left of this volume, and its parent has it all.</summary>
-    public static VolumeReply Merged(string volume) => new(volume, "", null, "", null, "cow", "sparse", 0, 0, 0, null, "merged", [], []);
+    public static VolumeReply Merged(string volume) => new(volume, Image: "", Parent: null, Role: "", Alias: null, "cow", "sparse",
+        VirtualSizeBytes: 0, AllocatedBytes: 0, MaximumBytes: 0, Slot: null, "merged", ActiveOn: [], Problems: []);
 }
 
 public sealed record ListVolumesRequest : IPoolRequest<IReadOnlyList<VolumeReply>>

@@ -57,7 +57,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         }
         if (!verbs.Has(request))
         {
-            return new DepartureReply(request.From, null, 0, []);
+            return new DepartureReply(request.From, Transfer: null, ExtentBytes: 0, Volumes: []);
         }
         var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
         await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => verbs.LeaveVolumeAsync(request, id, mine, stop));

@@ -94,7 +94,7 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         var offset = XleasesLayout.LeaseOffsetBytes(number);
         await ResourceFormat.InitialiseAsync(area, offset, ground.Geometry, ground.Lockspace, name);
         await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number));
-        return new LeaseReply(name, offset, "free", null, null, null, 0, null);
+        return new LeaseReply(name, offset, "free", OwnerId: null, Generation: null, OwnerName: null, Version: 0, Problem: null);
     }
 
     async Task<RebuildLeasesReply> IndexAnewAsync()

@@ -44,7 +44,8 @@ sealed class LeaseDirectory(IControlArea ground)
                 continue;
             }
             leases.Add(record is null
-                ? new LeaseReply("?", XleasesLayout.LeaseOffsetBytes(number), "damaged", null, null, null, null, $"record {number} of the index is damaged: {error}; repair it with 'spm lease rebuild-index'")
+                ? new LeaseReply("?", XleasesLayout.LeaseOffsetBytes(number), "damaged", OwnerId: null, Generation: null, OwnerName: null,
+                    Version: null, $"record {number} of the index is damaged: {error}; repair it with 'spm lease rebuild-index'")
                 : await DescribeAsync(record, number, (id, generation) =>
                     records[id - 1].Reading(generation) is HostRecordReading.Usable { Record: var host } ? host.Name : null));
         }
@@ -56,13 +57,13 @@ sealed class LeaseDirectory(IControlArea ground)
         var offset = XleasesLayout.LeaseOffsetBytes(number);
         if (record.IsUpdating)
         {
-            return new LeaseReply(record.Name, offset, "updating", null, null, null, null,
+            return new LeaseReply(record.Name, offset, "updating", OwnerId: null, Generation: null, OwnerName: null, Version: null,
                 "its creation or deletion did not complete; repair the index with 'spm lease rebuild-index'");
         }
         var view = await LeaseDump.ResourceAsync(ground.ExternalLeases, offset, ground.Geometry);
         if (view.LeaderError != RecordError.None || view.Leader is not { } leader || !leader.Resource.Means(LeaseName.Of(record.Name)))
         {
-            return new LeaseReply(record.Name, offset, "damaged", null, null, null, null,
+            return new LeaseReply(record.Name, offset, "damaged", OwnerId: null, Generation: null, OwnerName: null, Version: null,
                 view.LeaderError == RecordError.None
                     ? $"its area holds another lease: '{view.Leader?.Resource}'" : view.LeaderError.Explain());
         }
@@ -74,7 +75,8 @@ sealed class LeaseDirectory(IControlArea ground)
             ? $"the vote of host id {bad.HostId} is damaged ({bad.Error}), so no host can acquire the lease; " +
               "repair it with 'spm lease repair'" : null;
         return released
-            ? new LeaseReply(record.Name, offset, sharers.Count > 0 ? "shared" : "free", null, null, null, leader.LeaseVersion, problem)
+            ? new LeaseReply(record.Name, offset, sharers.Count > 0 ? "shared" : "free", OwnerId: null, Generation: null, OwnerName: null,
+                leader.LeaseVersion, problem)
             : new LeaseReply(record.Name, offset, "held", owner, leader.OwnerGeneration, owner is >= 1 and <= 250 ? nameOf(owner, leader.OwnerGeneration) : null, leader.LeaseVersion, problem);
     }
 }

@@ -38,7 +38,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const int MostDiskTib = (int)(DomainLimits.LargestDiskBytes >> 40);
 
     /// <summary>Of a pool whose people said nothing: as oVirt, but for the warning.</summary>
-    public static readonly SpaceTags Default = new(null, 0, 0, 85, []);
+    public static readonly SpaceTags Default = new(OvercommitPercent: null, ReservePercent: 0, ReserveMib: 0, WarnPercent: 85, Wrong: []);
 
     public bool RefusesShortPrefixes { get; init; }
 

@@ -72,13 +72,13 @@ public sealed partial class ResourceLease
         var failure = await io.ReadAsync(offset, head, keeper.Timing.IoTimeout);
         if (failure is not null)
         {
-            return new LeaderView(RecordError.None, failure, 0, 0, 0, false, null);
+            return new LeaderView(RecordError.None, failure, OwnerId: 0, Generation: 0, LeaseVersion: 0, IsFree: false, Request: null);
         }
 
         var error = ResourceSector.Check(head.AsSpan(0, geometry.SectorSize), geometry, keeper.Lockspace, resource, out var leader);
         if (error != RecordError.None)
         {
-            return new LeaderView(error, null, 0, 0, 0, false, null);
+            return new LeaderView(error, IoError: null, OwnerId: 0, Generation: 0, LeaseVersion: 0, IsFree: false, Request: null);
         }
 
         // Nobody clears a request: it is answered as soon as the lease has reached the version it wants.

@@ -21,7 +21,7 @@ internal static class SegmentParser
         if (type is not ("striped" or "linear"))
         {
             NoteReferences(context, node, volume, type, count);
-            segment = new LvSegment(start, count, type, 0, 0, []);
+            segment = new LvSegment(start, count, type, StripeCount: 0, StripeSizeSectors: 0, Areas: []);
             return null;
         }
         if (!tree.TryInteger(tree.Find(node, "stripe_count"u8), out var stripes) || stripes < 1 || count % stripes != 0)

@@ -82,7 +82,8 @@ public sealed class NewPhysicalVolume
         foreach (var area in areas)
         {
             var header = DiskMemory.Allocate(4096);
-            new MdaHeader(area.OffsetBytes, area.SizeBytes, new TextLocation(0, 0, 0, 1), default).Format(header.Span);
+            new MdaHeader(area.OffsetBytes, area.SizeBytes, new TextLocation(OffsetBytes: 0, SizeBytes: 0, Crc: 0, Flags: 1),
+                default).Format(header.Span);
             if (!await IssueAsync(guard, area.OffsetBytes, header))
             {
                 return false;

@@ -136,7 +136,8 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         if (!hasGreeted && directory.Spm is { } spm && spm != directory.Self && directory.Find(spm) is { } peer && system.Reaches(peer))
         {
             hasGreeted = true;
-            _ = system.AskAsync(peer, new ExtendMessage(new ExtendVolumeRequest(1, 1, 1, null) { Volume = $"{Guid.Empty}" }), Timeout.InfiniteTimeSpan, CancellationToken.None);
+            _ = system.AskAsync(peer, new ExtendMessage(new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1,
+                Epoch: null) { Volume = $"{Guid.Empty}" }), Timeout.InfiniteTimeSpan, CancellationToken.None);
         }
     }
 

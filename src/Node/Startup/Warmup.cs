@@ -13,14 +13,15 @@ static class Warmup
     /// <param name="url">This node's own interface.</param>
     public static async Task RunAsync(string url)
     {
-        var reply = new ExtendVolumeReply($"{Guid.Empty}", 0, 0, 0, 0, [new SegmentReply("", 0, 0)]);
+        var reply = new ExtendVolumeReply($"{Guid.Empty}", AllocatedBytes: 0, MaximumBytes: 0, Epoch: 0, Seqno: 0,
+            [new SegmentReply("", 0, 0)]);
         _ = JsonSerializer.Deserialize<ExtendVolumeReply>(JsonSerializer.Serialize(reply, WireJson.Options), WireJson.Options);
         // Nobody waits for it. A node that finds the asker gone refuses it as a stranger, and says so in the pool's history.
         await using var self = new NodeClient(url, TimeSpan.FromMinutes(2));
         try
         {
             // As a host asks for its guest.
-            await self.AskAsync(new ExtendVolumeRequest(1, 1, 1, null) { Volume = $"{Guid.Empty}" });
+            await self.AskAsync(new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" });
         }
         catch (Refusal)
         {

@@ -93,7 +93,8 @@ static class NodeHost
                     listener is null ? LocalSocket.AddressOf(SocketPlace.OfApi(options.State)) : $"http://{listener.LocalEndPoint}");
             },
             ending => domain.RunAsync(service.Ready, ending),
-            [.. domain.Background.Select(loop => loop.RunAsync), ended => service.RunAsync(domain.Service, ended), StartupMemory.GiveBackAsync],
+            [.. domain.Background.Select(loop => loop.RunAsync), ended => service.RunAsync(domain.Service, ended),
+                StartupMemory.GiveBackAsync],
             ClientPatience);
         using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
         var peers = domain.Peers;

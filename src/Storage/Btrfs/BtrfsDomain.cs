@@ -53,7 +53,8 @@ static class BtrfsDomain
             NotesText.Write(places.KnownOf(lost.Uuid), lost);
         }
         // Last: with it the domain is there.
-        NotesText.Write(places.Domain, new BtrfsDomainNotes(options.Uuid, BtrfsDomainNotes.CurrentVersion, null, null, null).With(options.Settings));
+        NotesText.Write(places.Domain, new BtrfsDomainNotes(options.Uuid, BtrfsDomainNotes.CurrentVersion, Description: null, Space: null,
+            Homes: null).With(options.Settings));
         return later;
     }
 

@@ -8,8 +8,10 @@ static class ShareDescription
         var (space, volumes) = (await storage.Share.SpaceAsync(), (await FileView.ReadAsync(storage)).Volumes);
         var settings = storage.Settings ?? new(PoolTags.Default, SpaceTags.Default);
         return new DomainReply(
-            storage.Uuid.ToString(), storage.Share.Path, "", space.SizeBytes, space.SizeBytes, space.FreeBytes, 0, storage.Description.BlockSize, settings.Pool.IoTimeoutSeconds,
-            settings.Pool.WatchdogTimeoutSeconds, settings.Pool.Epoch, 0, UsableByOvirt: true, storage.Description.Version, storage.Settings is not null,
+            storage.Uuid.ToString(), storage.Share.Path, VolumeGroupUuid: "", space.SizeBytes, space.SizeBytes, space.FreeBytes,
+            ExtentSizeBytes: 0, storage.Description.BlockSize, settings.Pool.IoTimeoutSeconds,
+            settings.Pool.WatchdogTimeoutSeconds, settings.Pool.Epoch, Seqno: 0, UsableByOvirt: true, storage.Description.Version,
+            storage.Settings is not null,
             SpaceDescription.Describe(FileSpaceRules.Of(space, settings.Space, FileSpaceRules.Promised(volumes))),
             storage.Description.Description is { Length: > 0 } text ? text : null, FileDomain.TimingOf(settings).FailoverBound.TotalSeconds, Kind: "file");
     }

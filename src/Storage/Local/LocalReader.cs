@@ -20,7 +20,9 @@ static class LocalReader
     {
         var (space, volumes) = (await store.SpaceAsync(), await store.ListAsync());
         return new DomainReply(
-            $"{store.Uuid}", store.Place, "", space.SizeBytes, space.SizeBytes, space.FreeBytes, 0, 4096, 0, 0, 0, 0, UsableByOvirt: false, 0, Adopted: true,
+            $"{store.Uuid}", store.Place, VolumeGroupUuid: "", space.SizeBytes, space.SizeBytes, space.FreeBytes, ExtentSizeBytes: 0,
+            SectorSize: 4096, IoTimeoutSeconds: 0, WatchdogTimeoutSeconds: 0, Epoch: 0, Seqno: 0, UsableByOvirt: false, Version: 0,
+            Adopted: true,
             SpaceDescription.Describe(new LocalSpace(store).Of(space, volumes)), store.Settings.Description, Kind: store.Kind);
     }
 

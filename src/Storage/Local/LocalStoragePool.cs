@@ -177,7 +177,7 @@ sealed class LocalStoragePool : IWorkingPool
         {
             volume = await ResizeAsync(volume, request.SizeBytes);
         }
-        return new ExtendVolumeReply(volume.Name, volume.AllocatedBytes, volume.Notes.SizeBytes, 0, 0, []);
+        return new ExtendVolumeReply(volume.Name, volume.AllocatedBytes, volume.Notes.SizeBytes, Epoch: 0, Seqno: 0, Segments: []);
     }
 
     async Task<VolumeReply> ChangeAsync(VolumeChange change)

@@ -27,7 +27,8 @@ sealed record PoolState(long ChunkBytes, long UsedBytes, long SizeBytes, long Us
         var chunkBytes = sectors * SectorBytes;
         return status.Split(' ') switch
         {
-            ["Fail", ..] => new PoolState(chunkBytes, 0, 0, 0, 0, IsWritable: false, FailsWhenFull: true, NeedsCheck: true),
+            ["Fail", ..] => new PoolState(chunkBytes, UsedBytes: 0, SizeBytes: 0, UsedMetadata: 0, MetadataBytes: 0, IsWritable: false,
+                FailsWhenFull: true, NeedsCheck: true),
             [_, var metadata, var data, _, var mode, ..] words when Fraction(metadata) is (var used, var all) && Fraction(data) is (var taken, var whole) => new PoolState(
                 chunkBytes, taken * chunkBytes, whole * chunkBytes, used * MetadataBlockBytes, all * MetadataBlockBytes, mode is "rw" or "out_of_data_space",
                 words.Contains("error_if_no_space"), words.Contains("needs_check")),

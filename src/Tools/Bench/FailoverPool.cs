@@ -36,7 +36,8 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
     }
 
     public Task ExtendAsync() =>
-        follower!.AskAsync(new ExtendVolumeRequest(sizeBytes += ExtentBytes, null, null, null) { Volume = volume });
+        follower!.AskAsync(new ExtendVolumeRequest(sizeBytes += ExtentBytes, HostId: null, Generation: null,
+            Epoch: null) { Volume = volume });
 
     /// <returns>The time from the kill to the next extend.</returns>
     public async Task<TimeSpan> CrashAsync()
@@ -97,7 +98,7 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
 
     Task<TimeSpan> GapAsync()
     {
-        var request = new ExtendVolumeRequest(sizeBytes += ExtentBytes, null, null, null) { Volume = volume };
+        var request = new ExtendVolumeRequest(sizeBytes += ExtentBytes, HostId: null, Generation: null, Epoch: null) { Volume = volume };
         return UntilAsync(async () => (await follower!.AskAsync(request)).AllocatedBytes >= sizeBytes);
     }
 

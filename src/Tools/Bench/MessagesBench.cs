@@ -89,7 +89,8 @@ static class MessagesBench
             for (var i = 0; i < each; i++)
             {
                 var started = Stopwatch.GetTimestamp();
-                await transport.ExtendAsync(url, new ExtendVolumeRequest(1L << 30, 1, 1, 1) { Volume = "v" }, stop);
+                await transport.ExtendAsync(url, new ExtendVolumeRequest(1L << 30, HostId: 1, Generation: 1, Epoch: 1) { Volume = "v" },
+                    stop);
                 milliseconds.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
             }
         }));

@@ -76,7 +76,7 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
         AddTemplateRequest asked => await FindAsync(asked.Template, look) is { } there && there.Alias == asked.Alias && there.From?.Uri == asked.Uri
             ? null : new HookedChange(verb, domain, asked.Template, asked.Alias, null),
         _ when HookVerb.VolumeOf(request) is { } reference => await FindAsync(reference, look) is { } there ? await DescribeAsync(verb, domain, there) : null,
-        _ => new HookedChange(verb, domain, null, null, null),
+        _ => new HookedChange(verb, domain, Volume: null, Alias: null, Path: null),
     };
 
     /// <summary>The caller chose its uuid: one that is there was made by an earlier message.</summary>

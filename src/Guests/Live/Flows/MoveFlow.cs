@@ -130,7 +130,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             // R45: the guest's discards are mirrored, so the copy can outgrow its nominal size.
             var most = target.AllocatedBytes < target.MaximumBytes ? target.MaximumBytes : target.AllocatedBytes + 1;
             var size = Math.Min(most, target.AllocatedBytes + StepBytes);
-            await other.AskAsync(new ExtendVolumeRequest(size, null, null, null) { Volume = target.Volume });
+            await other.AskAsync(new ExtendVolumeRequest(size, HostId: null, Generation: null, Epoch: null) { Volume = target.Volume });
         }
         catch (Refusal)
         {

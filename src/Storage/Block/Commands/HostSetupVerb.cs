@@ -47,7 +47,7 @@ static class HostSetupVerb
                 Output.WriteJson(plan switch
                 {
                     HostPlan.Change would => new HostSetupReply(folder.Local, written, [.. would.Removed], [.. would.Added], [.. would.Notes]),
-                    _ => new HostSetupReply(folder.Local, false, [], [], [((HostPlan.Nothing)plan).Why]),
+                    _ => new HostSetupReply(folder.Local, Written: false, Removed: [], Added: [], [((HostPlan.Nothing)plan).Why]),
                 });
                 return;
             }

@@ -34,7 +34,8 @@ sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string
     async Task<VolumeEnd> EndAsync(VolumeInfo volume)
     {
         var activeOn = users(volume);
-        var blank = new VolumeEnd(volume.Name, volume.Alias, null, volume.AllocatedBytes, 0, false, null, activeOn, null);
+        var blank = new VolumeEnd(volume.Name, volume.Alias, EndOffset: null, volume.AllocatedBytes, Reads: 0, Dirty: false, Method: null,
+            activeOn, Problem: null);
         if (volume.Slot is null || volume.Tags.Initializing || volume.Tags.Removal != RemovalMark.None)
         {
             return blank with { Problem = "it is not ready: it is being created or deleted, or its slot cannot be read" };

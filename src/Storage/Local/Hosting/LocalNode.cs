@@ -30,7 +30,7 @@ sealed class LocalNode : INodeService
     readonly LocalHistory history;
     readonly (string Name, string Url) self;
     readonly OpenVolumes active;
-    Look last = new(new PoolSpace(0, 0, 0, Formats.Domain.SpaceTags.Default, 1), 0, []);
+    Look last = new(new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), 0, []);
 
     public LocalNode(
         ILocalStore store, LocalStoragePool pool, OpenVolumes active, GuestService guests, GrowthRefusals refused, SpaceMonitor space,
@@ -81,14 +81,17 @@ sealed class LocalNode : INodeService
         var warnings = refused.Warnings().Concat(guests.PauseWarnings).Select(text => new WarningReply(WarningReply.Bad, text))
             .Concat(now.Warnings.Append(SpaceMonitor.Warning(now.Space, space.Watch)).OfType<string>().Select(text => new WarningReply(space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care, text))).ToList();
         return new StatusReply(
-            $"{store.Uuid}", 0, self.Name, HostLook.Leading, null, null, Endless, 0, self.Name, self.Url, null, now.Space.FreeBytes, 0, 0,
-            "none needed", 0, 0, 0, 0,
-            active.All, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), null, self.Url, NodeAddress.IsForOwnHostOnly(self.Url),
+            $"{store.Uuid}", HostId: 0, self.Name, HostLook.Leading, Generation: null, Epoch: null, Endless, LeaderId: 0, self.Name,
+            self.Url, Seqno: null, now.Space.FreeBytes, IoTimeoutSeconds: 0, WatchdogTimeoutSeconds: 0,
+            "none needed", FailoverBoundSeconds: 0, Commits: 0, CommittedRequests: 0, StaleWrites: 0,
+            active.All, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), Multipath: null,
+            self.Url, NodeAddress.IsForOwnHostOnly(self.Url),
             Time: DateTimeOffset.UtcNow, Ranked: warnings, Kind: store.Kind);
     }
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(
-        [new HostReply(0, self.Name, "live", 0, self.Url, "spm", 0, null, null, 0, false)]);
+        [new HostReply(HostId: 0, self.Name, "live", Generation: 0, self.Url, "spm", SinceSeconds: 0, Watchdog: null, Build: null,
+            Preference: 0, Maintenance: false)]);
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request switch
     {

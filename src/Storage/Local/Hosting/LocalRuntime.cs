@@ -59,7 +59,8 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
             ThisHost.Hooks(log.Warn)) { Backups = new BackupAges(options.State, store.Uuid, metrics.Meter, clock) };
         metrics.Readings = () => new NodeReadings(
-            HostLook.Leading, 0, null, node.Seen.Space.FreeBytes, node.Seen.Volumes, 0, false, SizeBytes: node.Seen.Space.SizeBytes,
+            HostLook.Leading, Epoch: 0, LeaseMarginSeconds: null, node.Seen.Space.FreeBytes, node.Seen.Volumes, HeldWrites: 0,
+            WatchdogUnsafe: false, SizeBytes: node.Seen.Space.SizeBytes,
             ReserveBytes: node.Seen.Space.ReserveBytes,
             SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level, GuestsOnStorageError: guests.OnStorageError.Count());
         return node;
