@@ -5,8 +5,10 @@ sealed class AccessModes(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, ExclusiveLeases leases,
     RelocationFollower relocation, TimeProvider clock)
 {
-    /// <summary>The entry always allows at least what the export does. The size follows the slot.</summary>
-    /// <param name="alone">For writing: no other host may even read it.</param>
+    /// <summary>
+    /// Changes the mode so that the entry always permits at least what the export does. A writable volume's size is reread.
+    /// </summary>
+    /// <param name="alone">When making the volume writable, refuse even if other hosts only read it.</param>
     public async Task TurnAsync(Guid volume, bool readOnly, bool alone)
     {
         await active.Changing.WaitAsync();
@@ -57,7 +59,9 @@ sealed class AccessModes(
                 .Select(user => (user.Host, user.Use != SlotUse.ReadOnly)),
         ];
 
-    /// <summary>R10, but without the entry "working": a node that starts again does not serve that, and here a guest reads the volume.</summary>
+    /// <summary>
+    /// Makes the entry writable as in R10, but skips the Working state: a restarted node would not restore the guest's volume.
+    /// </summary>
     async Task<DomainView> RaiseAsync(ActiveVolume there, bool alone)
     {
         await RefuseOthersAsync(there, alone);

@@ -14,7 +14,7 @@ sealed class ExclusiveLeases(
         }
         if (!readOnly && await VolumeLease.WasHeldAsync(domain, slot, membership.Identity.HostId) == true)
         {
-            // Left by a life of this host that was killed. Served without a lease, it must not look like an exclusive one at the next start.
+            // A killed process of this host left the lease held. Release it, or the next restart would treat the volume as exclusive.
             var left = await VolumeLease.TakeAsync(domain, membership, volume, slot, clock);
             if (await left.ReleaseAsync() is { } why)
             {
@@ -25,7 +25,7 @@ sealed class ExclusiveLeases(
         return null;
     }
 
-    /// <summary>An exclusive volume's guest stops writing when the lease does: it may be another host's from the deadline on.</summary>
+    /// <summary>Closes an exclusive volume when its lease expires, because another host may acquire it after the deadline.</summary>
     public async Task WatchAsync(ActiveVolume there, VolumeLease lease)
     {
         await lease.LapsedAsync();
@@ -34,7 +34,7 @@ sealed class ExclusiveLeases(
             log.Fail($"volume {there.Volume} was active exclusively and has been closed: this host's id was not renewed, "
                 + "and the volume lease expires with it");
         }
-        // Also when a deactivation has begun: while it waits for a write, the lease may lapse, and R21 wants everything disarmed once that returned.
+        // R21: the lease may also expire while a deactivation waits for a write. The watchdog is disarmed once that write completes.
         var returned = there.Export.DeactivateAsync(VolumeDeactivator.DrainTimeout);
         await lease.EndAsync(async () =>
         {
@@ -50,7 +50,7 @@ sealed class ExclusiveLeases(
             if (!active.IsClosed && ReferenceEquals(active.Find(there.Volume), there))
             {
                 await deactivator.TryForgetAsync(there);
-                // An entry that could not be cleared is cleared with the next life of the host id, or by another deactivation.
+                // An entry that could not be cleared is cleared when the node rejoins, or by another deactivation.
                 deactivator.Remove(there);
             }
         }

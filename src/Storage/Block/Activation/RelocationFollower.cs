@@ -30,7 +30,9 @@ sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVo
         }
     }
 
-    /// <summary>The commit that relocates it may have an unknown outcome, and can then take effect until the next takeover.</summary>
+    /// <summary>
+    /// Refuses a volume that is being relocated. A commit with an unknown outcome can take effect until the next takeover.
+    /// </summary>
     public static void RefuseRelocating(VolumeGroup group, Guid volume)
     {
         if (IsDraining(group) && VolumeTags.CopyOf(volume, group.Epoch ?? 0) is var tag

@@ -17,7 +17,7 @@ sealed class SegmentLoader(PoolDomain domain, ActiveVolumes active)
     /// <inheritdoc cref="AnswerCheck.ObjectionAsync"/>
     public ValueTask<Refusal?> ObjectionAsync(ExtendVolumeReply reply) => answers.ObjectionAsync(reply);
 
-    /// <summary>Loads the segments of an extend's answer (R12).</summary>
+    /// <summary>Loads the segments of an extend reply (R12). Returns null if the volume is not active.</summary>
     public async Task<GrowOutcome?> GrowAsync(Guid volume, ExtendVolumeReply reply)
     {
         if (active.Find(volume) is not { } there)
@@ -26,7 +26,7 @@ sealed class SegmentLoader(PoolDomain domain, ActiveVolumes active)
         }
         if (reply.Segments.Any(segment => !domain.Devices.Seen.Contains(segment.PvUuid)))
         {
-            // Added to the domain since this host last looked.
+            // The device was added to the domain after this host last read the metadata.
             await domain.ReadMetadataAsync();
         }
         var segments = reply.Segments.Select(segment => domain.Devices.Segment(reply.Volume, segment));

@@ -65,7 +65,7 @@ sealed class VolumeActivator
             }
             if (!membership.IsValid)
             {
-                // R12: without a host id nothing new is activated; what is active goes on.
+                // R12: without a host id, no volume is activated. Active volumes keep working.
                 throw Refusal.Unavailable(
                     "this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
             }
@@ -91,16 +91,21 @@ sealed class VolumeActivator
         }
     }
 
-    /// <summary>R10: set, flush, read the other maps, re-read the metadata; only then it may be used. A conflict backs off.</summary>
+    /// <summary>
+    /// R10: writes and flushes the entry, reads the other hosts' maps, and rereads the metadata. Backs off on a conflict.
+    /// </summary>
     /// <remarks><code>
     /// this host                       the host that has it           SPM
     /// entry
     /// metadata: 896 MiB
     ///                                 asks for space                 commits 1152 MiB
-    ///                                 its guest writes there, ends
+    ///                                 its guest writes there, exits
     ///                                 entry cleared
-    /// other maps: nobody
-    /// </code>Served by that text, the guest would read zeros where its data are. Behind the maps nobody else can begin to use the volume.</remarks>
+    /// other maps: no user
+    /// </code>
+    /// With the earlier metadata, the guest would read zeros instead of its data. The metadata is therefore read after the maps, when
+    /// no other host can start writing to the volume.
+    /// </remarks>
     async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, DataRoute route)
     {
         if (!maps.TryHold(slot))
@@ -111,8 +116,8 @@ sealed class VolumeActivator
         VolumeLease? lease = null;
         try
         {
-            // R10: keeps others away like a writer's entry. But a node that is killed before it has looked at their maps was never entitled
-            // to write, and must not be when it starts again and cannot read one of them.
+            // R10: Working excludes other hosts as ReadWrite does, but is not restored after a restart. A node that is killed before it
+            // has read the other maps was never entitled to write.
             await maps.SetAsync(slot, readOnly ? ActivationMode.ReadOnly : ActivationMode.Working, generation);
             var others = (await maps.ReadAllAsync()).OtherWriters(slot, maps.HostId);
             if (others.Where(other => other.Use == SlotUse.Working).ToList() is [var worker, ..])
@@ -137,7 +142,7 @@ sealed class VolumeActivator
             {
                 RelocationFollower.RefuseRelocating(view.Group, now.Uuid);
             }
-            // Behind the entry: the slot is this volume's as long as that stands there.
+            // After the entry is written, because only the entry keeps the slot and its lease from being reused.
             lease = await leases.LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {
@@ -174,12 +179,12 @@ sealed class VolumeActivator
         }
     }
 
-    /// <summary>An activation that failed takes its entry back.</summary>
+    /// <summary>Clears the entry of a failed activation.</summary>
     async Task ClearUnlessMappedAsync(int slot, ulong generation)
     {
         if (maps.IsMapped(slot))
         {
-            // R11: what was mapped did not go again.
+            // R11: the device-mapper device could not be removed, so its entry must stay.
             maps.MayHaveLeftBehind();
             return;
         }

@@ -10,13 +10,15 @@ sealed class VolumeDeactivator(
     /// <summary>How long a deactivation waits for writes that the device has not returned.</summary>
     public static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>udev opens a map for a moment whenever a program that wrote to it closes it, and the kernel removes no open one. A guest has it open for longer.</summary>
+    /// <summary>How long to retry an open device. udev opens it briefly after each writer closes it, which prevents its removal.</summary>
     static readonly TimeSpan ScanLimit = TimeSpan.FromSeconds(5);
 
     static readonly TimeSpan ScanPause = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="slot">The volume's, so that an entry is cleared, too, whose last write failed when an activation or a creation
-    /// ended: nobody else could ever clear it while this node runs.</param>
+    /// <param name="slot">
+    /// The volume's slot. If given, an entry that a failed activation or creation left behind is cleared, too; no other host can
+    /// clear it while this node runs.
+    /// </param>
     public async Task DeactivateAsync(Guid volume, int? slot = null, bool force = false)
     {
         var began = clock.GetTimestamp();
@@ -38,7 +40,7 @@ sealed class VolumeDeactivator(
         }
         catch (Exception failed) when (failed is Refusal or IOException)
         {
-            // The lease ends with this life of the host id; the entry is cleared when the node comes back.
+            // The lease expires with this generation of the host id, and the entry is cleared when the node rejoins.
             log.Warn(failed.Message);
         }
     }
@@ -50,7 +52,7 @@ sealed class VolumeDeactivator(
         maps.Release(there.Slot);
     }
 
-    /// <returns>Why not, where the kernel maps the volume and has it open; null when it is done.</returns>
+    /// <returns>A refusal if the volume is mapped and open; null once it is deactivated.</returns>
     async Task<Refusal?> TryDeactivateAsync(Guid volume, int? slot, bool force)
     {
         await active.Changing.WaitAsync();
@@ -64,7 +66,7 @@ sealed class VolumeDeactivator(
             {
                 return await UnmapAsync(there, force);
             }
-            // The server first: what is held stays unanswered, so a guest that is still there sends it again instead of seeing an error.
+            // Close the socket first: held writes then get no reply, and a connected guest resends them instead of seeing an error.
             await there.Served.DisposeAsync();
             if (await there.Export.DeactivateAsync(DrainTimeout) is DeactivateOutcome.StillWriting still)
             {
@@ -86,11 +88,10 @@ sealed class VolumeDeactivator(
     {
         if (!membership.HasSector)
         {
-            // R7, R11: a guest's write of that life may be in the kernel. It would land on what is somebody else's by then.
+            // R7, R11: the previous process may still have a guest write in the kernel, which could land on reallocated extents.
             throw Refusal.Unavailable("writes from an earlier run of this node are still in flight. "
                 + "The volumes it left active stay active until they complete. Try again.");
         }
-        // Held: a creation on this node has its writes on their way.
         if (leftover is not { } slot)
         {
             return null;
@@ -100,6 +101,7 @@ sealed class VolumeDeactivator(
             throw Refusal.Unavailable(
                 "this node will serve the volume again once the SPM has resolved an interrupted commit; try again then.");
         }
+        // A slot that is already held belongs to a creation on this node, whose writes are in flight.
         if (!maps.TryHold(slot))
         {
             return null;
@@ -129,13 +131,13 @@ sealed class VolumeDeactivator(
         }
     }
 
-    /// <returns>Why not: it is open. Null when it is done.</returns>
+    /// <returns>A refusal if the device is open; null once it is removed.</returns>
     async Task<Refusal?> UnmapAsync(ActiveVolume there, bool force)
     {
         var outcome = await there.Export.DeactivateAsync(DrainTimeout);
         if (outcome is DeactivateOutcome.Open && force)
         {
-            // R8: nothing reaches its extents any more, whoever goes on writing.
+            // R8: cut the device off from its extents, even though it stays open.
             outcome = await there.Export.CutOffAsync(DrainTimeout);
         }
         if (outcome is DeactivateOutcome.StillWriting)
@@ -152,7 +154,7 @@ sealed class VolumeDeactivator(
         return null;
     }
 
-    /// <summary>Every write has returned. The lease before the entry: without one its place may become another volume's.</summary>
+    /// <summary>Releases the lease and then clears the entry, after which the slot may be reused. All writes must have completed.</summary>
     async Task ForgetAsync(ActiveVolume there)
     {
         if (there.Lease is { } lease && await lease.ReleaseAsync() is { } why)
@@ -160,7 +162,7 @@ sealed class VolumeDeactivator(
             throw Refusal.Unavailable(
                 $"the lease of volume {there.Volume} was not released: {why}. Deactivate it again when the storage responds.");
         }
-        // Forgotten only when the LUN says so, too: otherwise nobody could clear the entry when this write fails.
+        // Update the LUN before memory, so that the deactivation can be repeated if this write fails.
         await maps.SetAsync(there.Slot, ActivationMode.Inactive, membership.Generation);
         Remove(there);
     }

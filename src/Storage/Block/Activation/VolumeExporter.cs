@@ -11,10 +11,12 @@ sealed class VolumeExporter(
     PoolDomain domain, ActivationMaps maps, ActiveVolumes active, IVolumeServer server, Func<Guid, IGrowthRequests> growth,
     string socketDirectory, TimeSpan holdLimit, TimeProvider clock, ExportMetrics metrics, ILogger log)
 {
-    /// <summary>A few reads; a volume without a reserve is better than one that keeps others waiting.</summary>
+    /// <summary>
+    /// Limits the search for an image's end, which blocks other activations. On a timeout, the volume starts without a reserve.
+    /// </summary>
     static readonly TimeSpan ImageEndLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>Where the kernel maps volumes; null where this process serves them all.</summary>
+    /// <summary>The device-mapper data path; null if all volumes are served over NBD.</summary>
     public VolumeMaps? Mapped { get; init; }
 
     /// <summary>QEMU runs as a user that may open sockets. Only a manager, such as libvirt, gives it access to block devices.</summary>
@@ -26,13 +28,13 @@ sealed class VolumeExporter(
     {
         if (exclusive && Mapped is { MapsNew: true, IsOptional: false })
         {
-            // R12: nobody asks the deadline before a write that goes straight to the kernel.
+            // R12: the deadline cannot be checked before a write that goes directly to the kernel.
             throw Refusal.Invalid("a volume activated through device-mapper could accept writes after its lease has expired, "
                 + "so it cannot be exclusive: start the node with --activation nbd.");
         }
     }
 
-    /// <param name="again">A former life of this node had it active. A guest may wait at its socket.</param>
+    /// <param name="again">The volume is being restored after a restart, and a guest may be waiting at its socket.</param>
     public async Task<ActiveVolume> ServeAsync(
         DomainView view, VolumeInfo volume, int slot, bool readOnly, VolumeLease? lease = null, bool again = false,
         DataRoute route = DataRoute.Default)
@@ -44,7 +46,7 @@ sealed class VolumeExporter(
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
         var (size, nominal) = (SizeOf(volume, group), DomainView.NominalBytes(volume, group.ExtentSizeBytes));
         var socket = SocketOf(volume.Uuid);
-        // A map would show that rest, and the next extend would zero what a guest has written there.
+        // After an interrupted extend, a map would expose the surplus extents, and the next extend would zero guest data there.
         var isCutShort = table.AllocatedBytes > size;
         var suitsMap = lease is null && !isCutShort && table.Devices.All(device => device.Number is not null);
         var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
@@ -93,7 +95,7 @@ sealed class VolumeExporter(
         DomainView.LimitBytes(volume, group.ExtentSizeBytes),
         volume.Slot.IsFlatCow() ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0);
 
-    /// <summary>Up to where a volume that nobody has open is in use: all of it, where its image does not say.</summary>
+    /// <summary>The end of the data in a volume that is not open; its allocated size if the image does not reveal it.</summary>
     async ValueTask<long> WrittenAsync(VolumeInfo volume, SegmentTable table)
     {
         if (volume.Slot is not { Format: VolumeFormat.Cow })
@@ -107,7 +109,7 @@ sealed class VolumeExporter(
         }
         catch (Exception unknown) when (unknown is Qcow2Refused or IOException or TimeoutException)
         {
-            // Whoever opens it is told; here it only means that none of it is a reserve.
+            // The program that opens the image reports the error. Here, no part of the volume counts as reserve.
             return table.AllocatedBytes;
         }
     }

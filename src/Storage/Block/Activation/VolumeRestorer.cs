@@ -8,27 +8,27 @@ sealed class VolumeRestorer(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeExporter exporter, TimeProvider clock,
     ILogger log)
 {
-    /// <summary>Something is not served because a device of it is not seen.</summary>
+    /// <summary>A volume is not served because one of its devices is missing.</summary>
     bool unseen;
 
-    /// <summary>Slots that are held for what was active, until it is served or given up.</summary>
+    /// <summary>The slots of volumes that are yet to be restored. They stay held until the volume is served or given up.</summary>
     readonly HashSet<int> waiting = [];
 
-    /// <summary>Devices that were seen when this was last tried.</summary>
+    /// <summary>The number of visible devices at the last attempt.</summary>
     int seenBefore;
 
     volatile bool restored;
 
-    /// <summary>Somebody looks after everything that this machine has active. Until then what waits in the kernel is nobody's here.</summary>
+    /// <summary>Every active volume has been restored or given up. Until then, writes held in the kernel may be unattended.</summary>
     public bool HasRestored => restored;
 
     /// <summary>Whether the slot's volume is yet to be restored. The caller holds <see cref="ActiveVolumes.Changing"/>.</summary>
     public bool IsPending(int slot) => waiting.Contains(slot);
 
-    /// <summary>Serves again what this machine had active when its node ended. The guests notice nothing (they reconnect).</summary>
+    /// <summary>Serves the volumes that were active when the previous process exited. Their guests reconnect.</summary>
     /// <remarks>
-    /// The entries in our map, of this machine and boot, kept the extents ours all the time (R11); the caller holds R7's lock, so
-    /// every write of the earlier life has returned. No lease is needed to go on with what was never given up (R12).
+    /// The entries of this machine and boot have protected the extents throughout (R11). The caller holds the lock of R7, so all writes
+    /// of the previous process have completed. Volumes that stayed active need no lease (R12).
     /// </remarks>
     public async Task RestoreAsync()
     {
@@ -45,8 +45,8 @@ sealed class VolumeRestorer(
         }
     }
 
-    /// <summary>Once a device is seen that was not, or the metadata are settled: serves what is still marked as ours, and ends what is not.</summary>
-    /// <returns>True when it was tried.</returns>
+    /// <summary>Restores again if the last attempt was incomplete, or if a missing device may have appeared.</summary>
+    /// <returns>Whether an attempt was made.</returns>
     public async Task<bool> RestoreLaterAsync()
     {
         if (restored && (!unseen || domain.Devices.Seen.Count == seenBefore) || !membership.HasSector)
@@ -57,10 +57,10 @@ sealed class VolumeRestorer(
         return true;
     }
 
-    /// <returns>False: what this machine has mapped was not looked through, and nobody looks after what waits there.</returns>
+    /// <returns>False if the device-mapper devices could not be checked, so that their held writes are unattended.</returns>
     async Task<bool> RestoreInsideAsync()
     {
-        // Taken before anything else is waited for: a host id that is adopted meanwhile clears the entries of all slots that nobody holds.
+        // Hold the slots before awaiting anything else: acquiring the host id clears the entries of all slots that are not held.
         var mine = await maps.HoldMarkedAsync(waiting);
         GiveUp([.. waiting.Except(mine.Select(entry => entry.Slot))]);
         waiting.UnionWith(mine.Select(entry => entry.Slot));
@@ -75,7 +75,7 @@ sealed class VolumeRestorer(
         }
         catch (Refusal later) when (later.Code == RefusalCode.Unavailable)
         {
-            // Not waited for: the SPM that settles it may have to be this very node.
+            // Do not wait: this node may itself have to become the SPM that resolves the interrupted commit.
             log.Warn($"the volumes that were active on this node are not being served yet: {later.Message}");
             return false;
         }
@@ -96,8 +96,8 @@ sealed class VolumeRestorer(
             if (mode == ActivationMode.ReadWrite
                 && others.OtherWriters(slot, membership.Identity.HostId).Any(other => other.Use is SlotUse.ReadWrite or SlotUse.Working))
             {
-                // R10: never twice, whatever led to it. A map that cannot be read does not count here: our entry says "for writing" only
-                // since all the others were read and this volume was found to be ours.
+                // R10: never allow two writers. An unreadable map does not count here, because our entry became ReadWrite only after all
+                // other maps had been read.
                 log.Fail($"volume {volume.Name} was not reactivated: another host has it active for writing");
                 looked &= GiveUp(slot, view, volume);
                 continue;
@@ -106,8 +106,8 @@ sealed class VolumeRestorer(
             {
                 if (mode == ActivationMode.ReadWrite && await VolumeLease.WasHeldAsync(domain, slot, membership.Identity.HostId) != false)
                 {
-                    // Its lease ended with the life that held it, and may be somebody else's by now. What cannot be believed may have said so:
-                    // a volume that is not served is asked for again, a second writer would not be noticed.
+                    // The lease expired with the previous process, and another host may hold it. An unreadable lease is treated alike: a
+                    // volume can be activated again, but a second writer would go unnoticed.
                     log.Warn($"volume {volume.Name} was active exclusively and was not reactivated; activate it again");
                     looked &= GiveUp(slot, view, volume);
                     continue;
@@ -120,10 +120,10 @@ sealed class VolumeRestorer(
             {
                 if (domain.Devices.MissingOfSlot(slot) is not null)
                 {
-                    // Its entry stays (adopting keeps it), and its guest waits for the device as for the node.
+                    // The entry survives the rejoin, and the guest waits until the device returns.
                     unseen = true;
                 }
-                // One that cannot be served must not take the others from their guests.
+                // A volume that cannot be served must not keep the others from being restored.
                 looked &= GiveUp(slot, view, volume);
                 log.Fail($"volume {volume.Name} was not reactivated: {broken.Message}");
             }
@@ -131,7 +131,9 @@ sealed class VolumeRestorer(
         return looked;
     }
 
-    /// <summary>R31: and what waits behind its end waits for nobody; what adopting finds may be a join away, which waits for the storage.</summary>
+    /// <summary>
+    /// R31: also fails the volume's held writes now. The cleanup after joining may be delayed indefinitely by the storage.
+    /// </summary>
     bool GiveUp(int slot, DomainView view, VolumeInfo volume)
     {
         GiveUp(slot);
@@ -147,7 +149,7 @@ sealed class VolumeRestorer(
         }
     }
 
-    /// <summary>Nobody writes them here: adopting, or what looks again after it, clears their entries.</summary>
+    /// <summary>Releases slots that will not be served. Their entries are cleared after joining, or by the periodic cleanup.</summary>
     void GiveUp(params ReadOnlySpan<int> slots)
     {
         foreach (var slot in slots)
@@ -158,8 +160,10 @@ sealed class VolumeRestorer(
         }
     }
 
-    /// <summary>R11: maps that no entry covers, before anything is served again: their extents may be other volumes' by now.</summary>
-    /// <returns>False when they could not be looked through.</returns>
+    /// <summary>
+    /// R11: sweeps the device-mapper devices that have no entry before any volume is served: their extents may be reallocated.
+    /// </summary>
+    /// <returns>False if the devices could not be checked.</returns>
     bool Sweep(VolumeMaps mapped, DomainView view, HashSet<int> marked)
     {
         try

@@ -6,23 +6,23 @@ namespace OvirtSpm.Storage.Block.Activation;
 sealed class VolumeShutdown(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeDeactivator deactivator, ILogger log)
 {
-    /// <summary>The node ends: sockets close, so that guests wait for it to come back; the entries on the LUN stay (R11).</summary>
+    /// <summary>Closes the sockets when the node stops, so that guests wait to reconnect. The entries on the LUN stay (R11).</summary>
     public async Task CloseAsync()
     {
         await active.Changing.WaitAsync();
         try
         {
-            // R8: what were activated after this would be written while the host id waits for all writes to return.
+            // R8: a volume activated later would be written while the release of the host id waits for all writes to complete.
             active.Close();
-            // What the kernel maps goes on without this process: its entry stays, and the next life finds both. Only what waits behind its end ends.
+            // Mapped volumes keep working without this process, and the next one restores them. Only their held writes are released.
             await Task.WhenAll(active.All.Where(there => there.Export.OutlivesNode).Select(there => there.Served.DisposeAsync().AsTask()));
             foreach (var there in active.All.Where(there => !there.Export.OutlivesNode))
             {
-                // The socket first: what is held or under way is then repeated by the guest's reconnect instead of failing.
+                // Close the socket first, so that the guest resends held and in-flight requests after reconnecting.
                 await there.Served.DisposeAsync();
                 if (await there.Export.DeactivateAsync(VolumeDeactivator.DrainTimeout) is DeactivateOutcome.Returned && there.IsExclusive)
                 {
-                    // Unlike the others it does not come back with the node: another host may have its lease by then.
+                    // An exclusive volume is not restored after a restart: another host may hold its lease by then.
                     await deactivator.TryForgetAsync(there);
                 }
             }
@@ -33,8 +33,8 @@ sealed class VolumeShutdown(
         }
     }
 
-    /// <summary>For a node that ends without <see cref="CloseAsync"/>: guests lose the connection and send again what was not answered. On the LUN nothing is changed.</summary>
-    /// <remarks>Without this, their requests would fail with the device that the process closes next.</remarks>
+    /// <summary>Disconnects the guests of a node that exits without <see cref="CloseAsync"/>. Nothing is written to the LUN.</summary>
+    /// <remarks>Guests then resend their pending requests, which would otherwise fail when the process closes the device.</remarks>
     public async Task HangUpAsync()
     {
         await active.Changing.WaitAsync();
@@ -52,9 +52,13 @@ sealed class VolumeShutdown(
         }
     }
 
-    /// <summary>Stops serving what the LUN does not mark as ours any more: somebody confirmed this machine dead while it was not (R11).</summary>
-    /// <remarks>Its extents may be another volume's by now, or another host's to write. Needs no host id: it may have been given away, too.</remarks>
-    /// <returns>False when it has to be asked again: the map could not be read, or a write has not returned.</returns>
+    /// <summary>
+    /// R11: stops serving the volumes that are no longer marked active here, because this host was confirmed dead or fenced.
+    /// </summary>
+    /// <remarks>
+    /// Their extents may have been reallocated, or have another writer. Needs no host id, which may have been reassigned, too.
+    /// </remarks>
+    /// <returns>False if the call must be repeated: the map could not be read, or a write is still in flight.</returns>
     public async Task<bool> DropUnmarkedAsync()
     {
         var served = active.All;
@@ -65,21 +69,21 @@ sealed class VolumeShutdown(
         HostActivations own;
         try
         {
-            // Nobody waits for this read: a node whose storage does not answer must still be able to end.
+            // Read outside the lock, so that the node can stop even if its storage hangs.
             own = await maps.ReadOwnAsync();
             await domain.ReadMetadataAsync();
             own = maps.IsFenced(domain.Latest) ? own.Without(membership.Identity.BootId) : own;
         }
         catch (IOException failed)
         {
-            // Not knowing is no reason to take the disks from the guests.
+            // An unreadable map is no reason to take the disks from the guests.
             log.Warn($"the activation map could not be read, so it is unknown whether the volumes served here are still marked active: {failed.Message}");
             return false;
         }
         await active.Changing.WaitAsync();
         try
         {
-            // What was activated since is not in that reading: only what was served before it and still is.
+            // Volumes activated after the map was read are not in it, so consider only those that were already served.
             return await DropAsync([.. served.Where(there => ReferenceEquals(active.Find(there.Volume)?.Export, there.Export)
                 && !own.IsOwn(there.Slot, membership.Identity.MapOwner))]);
         }
@@ -97,8 +101,8 @@ sealed class VolumeShutdown(
                 $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead or fenced; "
                 + "it is no longer served");
         }
-        // All exports before anything that waits: each of them may write into what is somebody else's until it is closed. The guests get
-        // an error at once instead of waiting for a server that does not come back.
+        // Cut off every export before awaiting anything: until then, each could write to reallocated extents. The guests get an error at
+        // once instead of waiting to reconnect.
         var closing = unmarked.Select(there => there.Export.CutOffAsync(VolumeDeactivator.DrainTimeout)).ToList();
         await Task.WhenAll(unmarked.Select(there => there.Served.DisposeAsync().AsTask()));
         var done = true;
@@ -112,7 +116,7 @@ sealed class VolumeShutdown(
             }
             if (there.Lease is { } lease)
             {
-                // Not given back: without the entry its place may be another volume's by now.
+                // The lease is not released on the LUN: without the entry, its sectors may belong to another volume.
                 await lease.EndAsync(() => Task.CompletedTask);
             }
             deactivator.Remove(there);
