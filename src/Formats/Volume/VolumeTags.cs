@@ -50,8 +50,8 @@ public sealed record VolumeTags(
     public Guid? PartOf { get; init; }
 
     /// <summary>The tags of an LV whose creation has begun: nothing else may be known of it yet.</summary>
-    public static readonly VolumeTags Created = new(Image: null, Parent: null, Slot: null, Initializing: true, RemovalMark.None,
-        Others: []);
+    public static readonly VolumeTags Created =
+        new(Image: null, Parent: null, Slot: null, Initializing: true, RemovalMark.None, Others: []);
 
     /// <summary>R43: the tag of the temporary volume to which the SPM of an epoch is copying extents of a volume.</summary>
     public static string CopyOf(Guid volume, ulong epoch) => string.Create(CultureInfo.InvariantCulture, $"SPM_COPY_OF_{volume}_{epoch}");

@@ -81,8 +81,8 @@ public sealed class GrownPhysicalVolume
             return true;
         }
         var at = new MetadataRing(second.SizeBytes, pv.SectorSize).FirstBytes;
-        var location = current.IsEmpty ? new TextLocation(OffsetBytes: 0, SizeBytes: 0, Crc: 0, Flags: 1) : new TextLocation(at,
-            current.Length, LvmCrc.Compute(current.Span), 0);
+        var location = current.IsEmpty ? new TextLocation(OffsetBytes: 0, SizeBytes: 0, Crc: 0, Flags: 1)
+            : new TextLocation(at, current.Length, LvmCrc.Compute(current.Span), 0);
         if (!current.IsEmpty)
         {
             var text = DiskMemory.Allocate((current.Length + HeaderBytes - 1) / HeaderBytes * HeaderBytes);

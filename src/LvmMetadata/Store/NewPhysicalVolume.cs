@@ -82,8 +82,8 @@ public sealed class NewPhysicalVolume
         foreach (var area in areas)
         {
             var header = DiskMemory.Allocate(4096);
-            new MdaHeader(area.OffsetBytes, area.SizeBytes, new TextLocation(OffsetBytes: 0, SizeBytes: 0, Crc: 0, Flags: 1),
-                default).Format(header.Span);
+            var ignored = new TextLocation(OffsetBytes: 0, SizeBytes: 0, Crc: 0, Flags: 1);
+            new MdaHeader(area.OffsetBytes, area.SizeBytes, ignored, default).Format(header.Span);
             if (!await IssueAsync(guard, area.OffsetBytes, header))
             {
                 return false;

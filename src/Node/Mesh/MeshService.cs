@@ -136,8 +136,8 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         if (!hasGreeted && directory.Spm is { } spm && spm != directory.Self && directory.Find(spm) is { } peer && system.Reaches(peer))
         {
             hasGreeted = true;
-            _ = system.AskAsync(peer, new ExtendMessage(new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1,
-                Epoch: null) { Volume = $"{Guid.Empty}" }), Timeout.InfiniteTimeSpan, CancellationToken.None);
+            var request = new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" };
+            _ = system.AskAsync(peer, new ExtendMessage(request), Timeout.InfiniteTimeSpan, CancellationToken.None);
         }
     }
 

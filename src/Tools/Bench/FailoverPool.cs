@@ -36,8 +36,8 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
     }
 
     public Task ExtendAsync() =>
-        follower!.AskAsync(new ExtendVolumeRequest(sizeBytes += ExtentBytes, HostId: null, Generation: null,
-            Epoch: null) { Volume = volume });
+        follower!.AskAsync(
+            new ExtendVolumeRequest(sizeBytes += ExtentBytes, HostId: null, Generation: null, Epoch: null) { Volume = volume });
 
     /// <returns>The time from the kill to the next extend.</returns>
     public async Task<TimeSpan> CrashAsync()

@@ -386,8 +386,7 @@ public class TailedActivationTests
 
     /// <summary>An answer of the SPM, the reserve in it.</summary>
     static async Task GrowAsync(TestHost host, ActiveVolume active, long bytes) => Assert.IsType<GrowOutcome.Grown>(
-        await host.Segments.GrowAsync(active.Volume, host.Spm(active.Volume,
-            new ExtendVolumeRequest(bytes, host.Membership.Identity.HostId, host.Membership.Generation, null))));
+        await host.Segments.GrowAsync(active.Volume, host.Spm(active.Volume, new(bytes, host.Maps.HostId, host.Membership.Generation, null))));
 
     static async Task PassUntilAsync(TestHost host, Func<bool> happened, TimeSpan? within = null)
     {

@@ -40,7 +40,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
         Segments = new SegmentLoader(domain, active);
         Machine = identity.MapOwner;
         Probe = new StorageProbe(domain.Uuid, Membership, Maps, active);
-        Growth = new VolumeGrowth(domain, Membership, active, this, () => new LeaderRoute.There(1, "spm", "http://spm"), GrowthPolicy.Default);
+        Growth = new VolumeGrowth(
+            domain, Membership, active, this, () => new LeaderRoute.There(1, "spm", "http://spm"), GrowthPolicy.Default);
     }
 
     public MemoryLun Lun { get; }

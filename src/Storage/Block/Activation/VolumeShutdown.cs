@@ -77,7 +77,8 @@ sealed class VolumeShutdown(
         catch (IOException failed)
         {
             // An unreadable map is no reason to take the disks from the guests.
-            log.Warn($"the activation map could not be read, so it is unknown whether the volumes served here are still marked active: {failed.Message}");
+            log.Warn("the activation map could not be read, so it is unknown whether the volumes served here are still marked active: "
+                + failed.Message);
             return false;
         }
         await active.Changing.WaitAsync();
