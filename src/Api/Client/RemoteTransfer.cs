@@ -182,9 +182,9 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         {
             stop.ThrowIfCancellationRequested();
             var bytes = await spm.GetAsync(transfer, at, (int)Math.Min(PieceBytes, extent.Start + extent.Length - at));
-            if (bytes.AsSpan().IndexOfAnyExcept((byte)0) >= 0)
+            foreach (var (offset, data) in ZeroRuns.Data(bytes, at, PieceBytes))
             {
-                await RandomAccess.WriteAsync(file.SafeFileHandle, bytes, at, CancellationToken.None);
+                await RandomAccess.WriteAsync(file.SafeFileHandle, data, offset, CancellationToken.None);
             }
             came(at + bytes.Length);
         }

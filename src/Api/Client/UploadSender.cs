@@ -62,18 +62,9 @@ sealed class UploadSender(NodeClient spm, string transfer, long sizeBytes, IProg
         using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
         var piece = buffer.Memory[..length];
         await read(at, piece);
-        for (int from = 0, to = 0; from < length; from = to)
+        foreach (var (offset, bytes, isZero) in ZeroRuns.Split(piece, at, ClusterBytes))
         {
-            var hasData = HasData(from);
-            while (to < length && HasData(to) == hasData)
-            {
-                to = ClusterEnd(to);
-            }
-            await (hasData ? spm.PutAsync(transfer, at + from, piece[from..to]) : ZeroAsync(at + from, to - from));
+            await (isZero ? ZeroAsync(offset, bytes.Length) : spm.PutAsync(transfer, offset, bytes));
         }
-
-        int ClusterEnd(int offset) => Math.Min(length, offset + ClusterBytes - (int)((at + offset) % ClusterBytes));
-
-        bool HasData(int offset) => piece.Span[offset..ClusterEnd(offset)].ContainsAnyExcept((byte)0);
     }
 }

@@ -1,6 +1,7 @@
 using Microsoft.Win32.SafeHandles;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Imports;
 
@@ -37,12 +38,9 @@ sealed class SparseFile(string path, string name, long statedBytes) : IDisposabl
             throw Refusal.NoSpace($"{name} does not fit in {Directory.GetParent(path)!.Parent}, where it is unpacked. "
                 + "Nothing was imported. Set TMPDIR to a directory with more free space.");
         }
-        for (var at = 0; at < count; at += HoleBytes)
+        foreach (var (offset, data) in ZeroRuns.Data(piece.AsMemory(0, count), length, HoleBytes))
         {
-            if (piece.AsSpan(at, Math.Min(HoleBytes, count - at)) is var block && block.ContainsAnyExcept((byte)0))
-            {
-                RandomAccess.Write(file, block, length + at);
-            }
+            RandomAccess.Write(file, data.Span, offset);
         }
         RandomAccess.SetLength(file, length += count);
         Reader.Grow(length);

@@ -61,19 +61,9 @@ static class DifferenceImage
 
     static async Task WriteAsync(Qcow2Writer image, long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
     {
-        for (var at = 0; at < data.Length;)
+        foreach (var (offset, bytes, isZero) in ZeroRuns.Split(data, offsetBytes, Qcow2Writer.ClusterBytes))
         {
-            var (isZero, end) = (IsZero(data, at), Next(at, data.Length));
-            while (end < data.Length && IsZero(data, end) == isZero)
-            {
-                end = Next(end, data.Length);
-            }
-            await (isZero ? image.ZeroAsync(offsetBytes + at, end - at, stop) : image.WriteAsync(offsetBytes + at, data[at..end], stop));
-            at = end;
+            await (isZero ? image.ZeroAsync(offset, bytes.Length, stop) : image.WriteAsync(offset, bytes, stop));
         }
     }
-
-    static int Next(int at, int length) => Math.Min(at + Qcow2Writer.ClusterBytes, length);
-
-    static bool IsZero(ReadOnlyMemory<byte> data, int at) => data.Span[at..Next(at, data.Length)].IndexOfAnyExcept((byte)0) < 0;
 }

@@ -72,18 +72,9 @@ sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITem
 
     static async Task WriteAsync(IDataDevice target, long offsetBytes, byte[] piece)
     {
-        for (int from = 0, end; from < piece.Length; from = end)
+        foreach (var (offset, data) in ZeroRuns.Data(piece, offsetBytes, HoleBytes))
         {
-            var isData = HasData(piece, from);
-            for (end = Math.Min(from + HoleBytes, piece.Length); end < piece.Length && HasData(piece, end) == isData; end = Math.Min(end + HoleBytes, piece.Length))
-            {
-            }
-            if (isData)
-            {
-                await target.WriteAsync(offsetBytes + from, piece.AsMemory(from, end - from));
-            }
+            await target.WriteAsync(offset, data);
         }
     }
-
-    static bool HasData(byte[] piece, int from) => piece.AsSpan(from, Math.Min(HoleBytes, piece.Length - from)).ContainsAnyExcept((byte)0);
 }

@@ -1,4 +1,5 @@
 using OvirtSpm.Linux;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 
@@ -23,13 +24,9 @@ static class TemplateCopy
                 var piece = memory.Memory[..(int)Math.Min(step, run.Start + run.Length - at)];
                 await lane.ReadAsync(at, piece);
                 // Zeros are what a volume reads without a template, too.
-                for (var (from, to) = (0, 0); from < piece.Length; from = to)
+                foreach (var (offset, data) in ZeroRuns.Data(piece, at, (int)chunkBytes))
                 {
-                    to = (int)Math.Min(from + chunkBytes, piece.Length);
-                    if (piece.Span[from..to].IndexOfAnyExcept((byte)0) >= 0)
-                    {
-                        await lane.WriteAsync(at + from, piece[from..to]);
-                    }
+                    await lane.WriteAsync(offset, data);
                 }
                 progress.Report((double)(at + piece.Length) / sizeBytes);
             }
