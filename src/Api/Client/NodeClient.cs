@@ -7,7 +7,7 @@ using OvirtSpm.Formats.Volume;
 namespace OvirtSpm.Api.Client;
 
 /// <summary>A node's HTTP API as seen by the CLI and by other nodes. Redirects to the leader are followed.</summary>
-sealed class NodeClient : IStoragePool
+sealed class NodeClient : IStoragePool, IDisposable
 {
     readonly NodeCalls calls;
 
@@ -64,6 +64,9 @@ sealed class NodeClient : IStoragePool
         request.Headers.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
         return request;
     }, async content => (await content.ReadFromJsonAsync<StatusReply>(WireJson.Options))?.Time);
+
+    public Task<string> MetricsAsync() =>
+        calls.AskAsync("metrics", () => new HttpRequestMessage(HttpMethod.Get, "metrics"), content => content.ReadAsStringAsync());
 
     /// <summary>Only a gateway has this route.</summary>
     public Task<IReadOnlyList<DomainEntry>> DomainsAsync() => SendAsync<IReadOnlyList<DomainEntry>>(HttpMethod.Get, "v1/domains");
@@ -246,9 +249,11 @@ sealed class NodeClient : IStoragePool
     public Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request) =>
         SendAsync<ConfirmDeadReply>(HttpMethod.Post, $"v1/hosts/{Uri.EscapeDataString(host)}/confirm-dead", request);
 
+    public void Dispose() => calls.Dispose();
+
     public ValueTask DisposeAsync()
     {
-        calls.Dispose();
+        Dispose();
         return ValueTask.CompletedTask;
     }
 

@@ -42,8 +42,8 @@ static class BenchDomain
     /// <returns>The socket of a new raw volume.</returns>
     public static async Task<string> ServeRawAsync(NodeProcess node, long bytes, CancellationToken stop)
     {
-        var volume = await node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, bytes, "raw", null), stop);
-        return (await node.Api.ActivateAsync(volume.Volume, readOnly: false, stop)).Socket;
+        var volume = await node.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, bytes, "raw", null), stop);
+        return (await node.Api.ActivateAsync(volume.Volume, readOnly: false).WaitAsync(stop)).Socket;
     }
 
     static async Task WaitForLeaderAsync(NodeProcess node, CancellationToken stop)

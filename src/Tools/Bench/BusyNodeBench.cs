@@ -20,13 +20,13 @@ static class BusyNodeBench
             writers.Add((Fio.OverNbd(await BenchDomain.ServeRawAsync(node, DiskBytes, stop)), new("randwrite", writers.Count % 2 == 0 ? 1 << 20 : 4096, 16)));
         }
         progress($"{guests} guests write for {time.TotalSeconds:0} s");
-        var first = await node.Api.StatusAsync(stop);
+        var first = await node.Api.StatusAsync().WaitAsync(stop);
         var (last, margin) = (first, first.LeaseMarginSeconds);
         var writing = Task.WhenAll(writers.Select(writer => fio.MeasureAsync(writer.Disk, writer.Load, time, stop)));
         while (!writing.IsCompleted)
         {
             await Task.Delay(200, stop);
-            last = await node.Api.StatusAsync(stop);
+            last = await node.Api.StatusAsync().WaitAsync(stop);
             margin = Math.Min(margin, last.LeaseMarginSeconds);
         }
         var (done, metrics) = (await writing, await NodeFigures.ReadAsync(node, stop));

@@ -70,13 +70,13 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
     async Task<double[]> ActivateAsync(NodeProcess[] nodes)
     {
         var times = Array.ConvertAll(nodes, _ => new List<double>());
-        await Task.WhenAll(nodes.Select(node => node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, "cow", "db"), stop)));
+        await Task.WhenAll(nodes.Select(node => node.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, "cow", "db"), stop)));
         while (times[0].Count < ActivationRounds)
         {
             foreach (var (node, own) in nodes.Zip(times))
             {
-                own.Add(await TimeAsync(() => node.Api.ActivateAsync("db", readOnly: false, stop)));
-                await node.Api.DeactivateAsync("db", stop);
+                own.Add(await TimeAsync(() => node.Api.ActivateAsync("db", readOnly: false).WaitAsync(stop)));
+                await node.Api.DeactivateAsync("db").WaitAsync(stop);
             }
         }
         return Array.ConvertAll(times, own => Math.Round(Percentile.Of(own, 0.5)!.Value, 2));

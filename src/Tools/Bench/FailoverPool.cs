@@ -69,14 +69,14 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
     {
         await UntilAsync(async () =>
         {
-            var states = await Task.WhenAll(nodes.Select(node => node!.Api.StatusAsync(stop)));
+            var states = await Task.WhenAll(nodes.Select(node => node!.Api.StatusAsync().WaitAsync(stop)));
             spm = Array.FindIndex(states, state => ClusterWatch.IsLeading(state) && state.DeposedHostId is null);
             return spm >= 0 && states.All(state => state.LeaderId == spm + 1);
         });
         await Task.Delay(Settling, stop);
         await (follower?.DisposeAsync() ?? default);
-        follower = new NodeClient(nodes[1 - spm]!.Api.Url, TimeSpan.FromMinutes(1));
-        var made = await Spm.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 40, "cow", null), stop);
+        follower = new NodeClient(nodes[1 - spm]!.Api.Address, TimeSpan.FromMinutes(1));
+        var made = await Spm.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 40, "cow", null), stop);
         (volume, sizeBytes) = (made.Volume, made.AllocatedBytes);
         await follower.ActivateAsync(volume, readOnly: false);
         await ExtendAsync();

@@ -80,5 +80,5 @@ static class GuestExtendBench
     }
 
     static async Task<IReadOnlyList<double>> LatenciesAsync(NodeProcess node, CancellationToken stop) =>
-        [.. (await node.Api.GuestsAsync(stop)).SelectMany(guest => guest.Disks).SelectMany(disk => disk.LatenciesMilliseconds)];
+        [.. (await node.Api.GuestsAsync().WaitAsync(stop)).SelectMany(guest => guest.Disks).SelectMany(disk => disk.LatenciesMilliseconds)];
 }

@@ -20,7 +20,7 @@ sealed class LiveBench(NodeClient node, NbdClient disk, RunDirectory run, ChildP
         using var run = RunDirectory.Create(null, 10L << 30);
         using var children = new ChildProcesses(run);
         using var host = await BenchDomain.LeadAsync(run, children, 32L << 30, ["--io-timeout", "3"], stop);
-        await using var node = new NodeClient(host.Api.Url);
+        await using var node = new NodeClient(host.Api.Address);
         await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 8L << 30, "cow", "disk"));
         await using var qemu = await DemoQemu.StartAsync(children, run, "guest", (await node.ActivateAsync("disk", readOnly: false)).BlockDevice, stop);
         await using var disk = await qemu.OpenDiskAsync(stop);

@@ -5,7 +5,8 @@ namespace OvirtSpm.Tools.Bench;
 /// <summary>A node's metrics without labels, at one moment.</summary>
 sealed class NodeFigures(string[] lines)
 {
-    public static async Task<NodeFigures> ReadAsync(NodeProcess node, CancellationToken stop) => new((await node.Api.MetricsAsync(stop)).Split('\n'));
+    public static async Task<NodeFigures> ReadAsync(NodeProcess node, CancellationToken stop) =>
+        new((await node.Api.MetricsAsync().WaitAsync(stop)).Split('\n'));
 
     public double this[string name] => double.Parse(lines.Single(line => line.StartsWith(name + " ", StringComparison.Ordinal))[name.Length..], CultureInfo.InvariantCulture);
 

@@ -39,7 +39,8 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
         var share = Directory.CreateDirectory(run.At("share")).FullName;
         await SpmAsync("domain", "create", "--kind", "file", "--domain", share, "--io-timeout", "2");
         using var node = await BenchDomain.LeadAsync(run, children, share, "f", stop);
-        Task<VolumeReply> CreateAsync(string format, string? parent = null) => node.Api.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, format, null, Parent: parent), stop);
+        Task<VolumeReply> CreateAsync(string format, string? parent = null) =>
+            node.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, format, null, Parent: parent), stop);
         var there = 0;
         foreach (var count in new[] { 100, 1000, 5000 }.Where(count => count < most).Append(most))
         {
@@ -47,13 +48,13 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
             progress(pool);
             await Parallel.ForAsync(there, count, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, _) => await CreateAsync("raw"));
             there = count;
-            await TimeAsync(pool, "spm volume list", () => SpmAsync("volume", "list", "--url", node.Api.Url));
+            await TimeAsync(pool, "spm volume list", () => SpmAsync("volume", "list", "--url", node.Api.Address));
             await TimeAsync(pool, "the same without a node", () => SpmAsync("volume", "list", "--domain", share));
             await TimeAsync(pool, "create, snapshot, delete both", async () =>
             {
                 var parent = (await CreateAsync("cow")).Volume;
-                await node.Api.DeleteVolumeAsync((await CreateAsync("cow", parent)).Volume, stop);
-                await node.Api.DeleteVolumeAsync(parent, stop);
+                await node.Api.AskAsync(new DeleteVolumeRequest((await CreateAsync("cow", parent)).Volume)).WaitAsync(stop);
+                await node.Api.AskAsync(new DeleteVolumeRequest(parent)).WaitAsync(stop);
             });
         }
         node.Process.Kill();
@@ -86,8 +87,8 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
         var after = IdleBench.Cost(node);
         figures.Add(new(pool, "idle SPM", Math.Round(100 * (after.Processor - before.Processor) / Rest, 1), "% of a core"));
         figures.Add(new(pool, "idle SPM", after.Memory >> 20, "MiB"));
-        await TimeAsync(pool, "spm status", () => SpmAsync("status", "--url", node.Api.Url));
-        await TimeAsync(pool, "spm host list", () => SpmAsync("host", "list", "--url", node.Api.Url));
+        await TimeAsync(pool, "spm status", () => SpmAsync("status", "--url", node.Api.Address));
+        await TimeAsync(pool, "spm host list", () => SpmAsync("host", "list", "--url", node.Api.Address));
     }
 
     async Task TimeAsync(string pool, string what, Func<Task> work)

@@ -84,8 +84,8 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         limit.CancelAfter(Patience);
         try
         {
-            var status = await node.Api.StatusAsync(limit.Token);
-            var guests = await node.Api.GuestsAsync(limit.Token);
+            var status = await node.Api.StatusAsync().WaitAsync(limit.Token);
+            var guests = await node.Api.GuestsAsync().WaitAsync(limit.Token);
             Extends.Observe(guests, Elapsed);
             lock (last) last[node.HostId] = (status, guests);
         }

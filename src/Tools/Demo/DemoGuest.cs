@@ -25,9 +25,9 @@ sealed class DemoGuest : IAsyncDisposable
         ChildProcesses children, RunDirectory run, NodeProcess host, string name, long virtualBytes, WritePlan plan, CancellationToken stop)
     {
         var uuid = Guid.NewGuid();
-        var volume = await host.Api.CreateVolumeAsync(
+        var volume = await host.CreateVolumeAsync(
             new($"{uuid}", Image: null, virtualBytes, Format: "cow", Alias: name, NoZero: false), stop);
-        var active = await host.Api.ActivateAsync(volume.Volume, readOnly: false, stop);
+        var active = await host.Api.ActivateAsync(volume.Volume, readOnly: false).WaitAsync(stop);
         var qemu = await DemoQemu.StartAsync(children, run, name, active.BlockDevice, stop);
         try
         {
@@ -39,7 +39,7 @@ sealed class DemoGuest : IAsyncDisposable
             var pattern = new PatternData(uuid);
             var writer = new GuestWriter(disk, pattern, plan);
             await writer.WriteHeadAsync(stop);
-            await host.Api.WatchAsync(new(qemu.WatchSocket, name), stop);
+            await host.Api.WatchGuestAsync(new(qemu.WatchSocket, name)).WaitAsync(stop);
             return new(name, host, volume, qemu, disk, pattern, writer);
         }
         catch
@@ -53,9 +53,9 @@ sealed class DemoGuest : IAsyncDisposable
     public async Task ShutDownAsync(CancellationToken stop)
     {
         await disk.DisposeAsync();
-        await Host.Api.UnwatchAsync(Name, stop);
+        await Host.Api.ForgetGuestAsync(Name).WaitAsync(stop);
         await qemu.QuitAsync(stop);
-        await Host.Api.DeactivateAsync(Volume.Volume, stop);
+        await Host.Api.DeactivateAsync(Volume.Volume).WaitAsync(stop);
     }
 
     public async ValueTask DisposeAsync()

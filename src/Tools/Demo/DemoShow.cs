@@ -48,7 +48,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
                 await guest.ShutDownAsync(stop);
             }
             await cluster.LookAsync(stop);
-            var history = await cluster.Alive.First().Api.EventsAsync(stop);
+            var history = await cluster.Alive.First().Api.AskAsync(new EventsRequest()).WaitAsync(stop);
             await watching.CancelAsync();
             await watch;
             view.Say("guests are stopped; verifying the storage with independent tools");

@@ -21,10 +21,10 @@ sealed class DemoVerdict(
         {
             Add(fact);
         }
-        var members = await Task.WhenAll(cluster.Alive.Select(node => node.Api.StatusAsync(stop)));
+        var members = await Task.WhenAll(cluster.Alive.Select(node => node.Api.StatusAsync().WaitAsync(stop)));
         var leader = members.FirstOrDefault(ClusterWatch.IsLeading) ?? throw Refusal.Unavailable(
             "no host is the SPM at the end of the run.");
-        var pool = await cluster.Alive.First().Api.VolumesAsync(stop);
+        var pool = await cluster.Alive.First().Api.AskAsync(new ListVolumesRequest()).WaitAsync(stop);
 
         var isDirectory = Directory.Exists(lun);
         using var device = isDirectory ? null : OpenDevice();
@@ -53,11 +53,11 @@ sealed class DemoVerdict(
 
     async Task<VerifiedFact[]> LookAtGuestAsync(DemoGuest guest, CancellationToken stop)
     {
-        var active = await guest.Host.Api.ActivateAsync(guest.Volume.Volume, readOnly: true, stop);
+        var active = await guest.Host.Api.ActivateAsync(guest.Volume.Volume, readOnly: true).WaitAsync(stop);
         var image = await ImageCheck.RunAsync(children, guest.Name, active.BlockDevice, stop);
         var content = await ContentCheck.RunAsync(
             children, run, guest.Name, active.BlockDevice, guest.Pattern, guest.Writer.TotalBytes, stop);
-        await guest.Host.Api.DeactivateAsync(guest.Volume.Volume, stop);
+        await guest.Host.Api.DeactivateAsync(guest.Volume.Volume).WaitAsync(stop);
         return [image, content];
     }
 

@@ -14,7 +14,7 @@ sealed record Failover(NodeProcess Killed, NodeProcess? Successor, TimeSpan Kill
     {
         var leader = cluster.Leader ?? throw Refusal.Unavailable("no host is the SPM, so there is none to kill.");
         // Asked afresh: a successor must lead with a higher epoch than the last one the victim had.
-        var before = await leader.Api.StatusAsync(stop);
+        var before = await leader.Api.StatusAsync().WaitAsync(stop);
         var killedAt = cluster.Elapsed;
         leader.Process.Kill();
         board.Killed = leader;
@@ -39,7 +39,7 @@ sealed record Failover(NodeProcess Killed, NodeProcess? Successor, TimeSpan Kill
         limit.CancelAfter(TimeSpan.FromSeconds(1));
         try
         {
-            return await node.Api.StatusAsync(limit.Token);
+            return await node.Api.StatusAsync().WaitAsync(limit.Token);
         }
         catch (Exception silent) when (silent is Refusal or OperationCanceledException && !stop.IsCancellationRequested)
         {

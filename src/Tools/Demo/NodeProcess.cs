@@ -1,16 +1,18 @@
 using System.Text.Json;
+using OvirtSpm.Api.Client;
 
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>One host of the demo: a node process of its own and its HTTP interface.</summary>
 sealed class NodeProcess : IDisposable
 {
-    NodeProcess(int hostId, string name, ChildProcess process, NodeApi api) => (HostId, Name, Process, Api) = (hostId, name, process, api);
+    NodeProcess(int hostId, string name, ChildProcess process, NodeClient api) =>
+        (HostId, Name, Process, Api) = (hostId, name, process, api);
 
     public int HostId { get; }
     public string Name { get; }
     public ChildProcess Process { get; }
-    public NodeApi Api { get; }
+    public NodeClient Api { get; }
 
     /// <summary>Starts the node and waits until it answers.</summary>
     /// <exception cref="Refusal">It ended, or does not answer in time; the end of its log is told.</exception>
@@ -25,11 +27,14 @@ sealed class NodeProcess : IDisposable
             name, ProgramPath,
             ["node", "--config", config, "--lun", lun, "--host-id", $"{hostId}", "--name", name, "--listen", "127.0.0.1:0", "--state", state, .. options]);
         var url = await WaitForUrlAsync(process, Path.Combine(state, "url"), run.Log(name), stop);
-        return new(hostId, name, process, new NodeApi(url.EndsWith('/') ? url : url + "/"));
+        return new(hostId, name, process, new NodeClient(url.EndsWith('/') ? url : url + "/", TimeSpan.FromMinutes(1)));
     }
 
     /// <summary>This very program: the demo shows what is installed, not something beside it.</summary>
     public static string ProgramPath => Environment.ProcessPath ?? throw new InvalidOperationException("this process has no executable");
+
+    public Task<VolumeReply> CreateVolumeAsync(CreateVolumeRequest request, CancellationToken stop) =>
+        Api.AskAsync(request).WaitAsync(stop);
 
     public void Dispose() => Api.Dispose();
 
