@@ -3,20 +3,18 @@ using OvirtSpm.DataPath.Nbd;
 namespace OvirtSpm.Qemu;
 
 /// <summary>A file as a read-only disk for QEMU's tools: they read the file that was looked at, and cannot open another.</summary>
-sealed class FileExport(string name, IImageFile file) : INbdExport
+sealed class FileExport(string name, IImageFile file) : ReadOnlyExport
 {
     const int Sector = 512;
 
-    public string Name => name;
+    public override string Name => name;
 
     /// <summary>Whole sectors; behind the end of the file there are zeros.</summary>
-    public long SizeBytes => (file.SizeBytes + Sector - 1) / Sector * Sector;
+    public override long SizeBytes => (file.SizeBytes + Sector - 1) / Sector * Sector;
 
-    public int SectorSize => Sector;
+    public override int SectorSize => Sector;
 
-    public bool ReadOnly => true;
-
-    public async ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone)
+    public override async ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone)
     {
         if (offsetBytes < 0 || offsetBytes > SizeBytes - buffer.Length)
         {
@@ -35,15 +33,7 @@ sealed class FileExport(string name, IImageFile file) : INbdExport
         }
     }
 
-    public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone) => Refused;
-
-    public ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone) => Refused;
-
-    public ValueTask<NbdError> TrimAsync(long offsetBytes, long lengthBytes, bool fua, CancellationToken gone) => Refused;
-
-    public ValueTask<NbdError> FlushAsync(CancellationToken gone) => ValueTask.FromResult(NbdError.None);
-
-    public IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax)
+    public override IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax)
     {
         var extents = new List<NbdExtent>();
         var end = offsetBytes + lengthBytes;
@@ -61,6 +51,4 @@ sealed class FileExport(string name, IImageFile file) : INbdExport
         }
         return extents;
     }
-
-    static ValueTask<NbdError> Refused => ValueTask.FromResult(NbdError.NotPermitted);
 }

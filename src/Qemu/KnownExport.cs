@@ -4,27 +4,18 @@ namespace OvirtSpm.Qemu;
 
 /// <summary>A disk that is only read, and of which it is known where it reads as zeros: QEMU's tools leave these places out.</summary>
 /// <param name="runs">All of it in order, without gaps.</param>
-sealed class KnownExport(INbdExport inner, IReadOnlyList<DiskRun> runs) : INbdExport
+sealed class KnownExport(INbdExport inner, IReadOnlyList<DiskRun> runs) : ReadOnlyExport
 {
-    public string Name => inner.Name;
+    public override string Name => inner.Name;
 
-    public long SizeBytes => inner.SizeBytes;
+    public override long SizeBytes => inner.SizeBytes;
 
-    public int SectorSize => inner.SectorSize;
+    public override int SectorSize => inner.SectorSize;
 
-    public bool ReadOnly => true;
+    public override ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone) =>
+        inner.ReadAsync(offsetBytes, buffer, gone);
 
-    public ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone) => inner.ReadAsync(offsetBytes, buffer, gone);
-
-    public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone) => Refused;
-
-    public ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone) => Refused;
-
-    public ValueTask<NbdError> TrimAsync(long offsetBytes, long lengthBytes, bool fua, CancellationToken gone) => Refused;
-
-    public ValueTask<NbdError> FlushAsync(CancellationToken gone) => ValueTask.FromResult(NbdError.None);
-
-    public IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax)
+    public override IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax)
     {
         var extents = new List<NbdExtent>();
         var end = offsetBytes + lengthBytes;
@@ -47,6 +38,4 @@ sealed class KnownExport(INbdExport inner, IReadOnlyList<DiskRun> runs) : INbdEx
         }
         return low;
     }
-
-    static ValueTask<NbdError> Refused => ValueTask.FromResult(NbdError.NotPermitted);
 }

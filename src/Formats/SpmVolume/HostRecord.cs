@@ -65,11 +65,7 @@ public sealed record HostRecord(
             throw new InvalidOperationException(problem);
         }
 
-        SectorSeal.Open(sector, Magic, Version);
-        BinaryPrimitives.WriteUInt64LittleEndian(sector[16..], Sequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(sector[24..], Generation);
-        SectorSeal.WriteUuid(sector, 32, Pool);
-        SectorSeal.WriteUuid(sector, 48, MachineId);
+        HostSectorHeader.Write(sector, Magic, Version, this, Pool, MachineId);
         SectorSeal.WriteUuid(sector, 64, BootId);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[80..], (ushort)Host);
         sector[82] = (byte)Watchdog;
@@ -90,15 +86,10 @@ public sealed record HostRecord(
     public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid pool, int host, out HostRecord? record)
     {
         record = null;
-        var error = SectorSeal.Check(sector, Magic, Version, pool);
+        var error = HostSectorHeader.Check(sector, Magic, Version, pool, host, hostOffset: 80);
         if (error != RecordError.None)
         {
             return error;
-        }
-
-        if (BinaryPrimitives.ReadUInt16LittleEndian(sector[80..]) != host)
-        {
-            return RecordError.OtherPlace;
         }
 
         if (!Enum.IsDefined((WatchdogKind)sector[82]) || sector[83] != 0 || (sector[92] & ~MaintenanceFlag) != 0 || !SectorSeal.IsZero(sector[93..96]) || !SectorSeal.IsZero(sector[EndOffset..])

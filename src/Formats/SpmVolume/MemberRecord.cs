@@ -71,11 +71,7 @@ public sealed record MemberRecord(
             throw new InvalidOperationException(problem);
         }
 
-        SectorSeal.Open(sector, Magic, Version);
-        BinaryPrimitives.WriteUInt64LittleEndian(sector[16..], Sequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(sector[24..], Generation);
-        SectorSeal.WriteUuid(sector, 32, Pool);
-        SectorSeal.WriteUuid(sector, 48, MachineId);
+        HostSectorHeader.Write(sector, Magic, Version, this, Pool, MachineId);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[64..], (ushort)Host);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[66..], IsClosed ? Closed : Member);
         BinaryPrimitives.WriteUInt32LittleEndian(
@@ -97,15 +93,10 @@ public sealed record MemberRecord(
     public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid pool, int host, out MemberRecord? record)
     {
         record = null;
-        var error = SectorSeal.Check(sector, Magic, Version, pool);
+        var error = HostSectorHeader.Check(sector, Magic, Version, pool, host, hostOffset: 64);
         if (error != RecordError.None)
         {
             return error;
-        }
-
-        if (BinaryPrimitives.ReadUInt16LittleEndian(sector[64..]) != host)
-        {
-            return RecordError.OtherPlace;
         }
 
         var state = BinaryPrimitives.ReadUInt16LittleEndian(sector[66..]);
