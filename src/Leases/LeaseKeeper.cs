@@ -8,7 +8,7 @@ namespace OvirtSpm.Leases;
 /// <remarks>
 /// One loop: <see cref="JoinAsync"/>, then <see cref="RunAsync"/>, then <see cref="LeaveAsync"/>, one after the other.
 /// One object per host id and process, also across losing and joining again: it knows which writes of its former life are still out.
-/// <see cref="Deadline"/>, <see cref="Hosts"/>, <see cref="Generation"/> and <see cref="HasOutstandingWrites"/> may be read from any thread.
+/// <see cref="Deadline"/>, <see cref="Hosts"/> and <see cref="Generation"/> may be read from any thread.
 /// </remarks>
 public sealed partial class LeaseKeeper
 {
@@ -66,9 +66,6 @@ public sealed partial class LeaseKeeper
     /// <summary>R38: for how long every renewal has succeeded on time; zero while one is late.</summary>
     public TimeSpan SteadyFor =>
         Deadline.Holds(timing.Expiry - LeaseTiming.CopyShowsAfter(timing.IoTimeout)) ? clock.Now - steadySince : TimeSpan.Zero;
-
-    /// <summary>R8: a lease write of this host id or of a resource held under it was issued and has not returned.</summary>
-    public bool HasOutstandingWrites => outstanding.Any;
 
     /// <summary>R27: asked before each renewal; as long as it gives a reason nothing is renewed, and what is held ends at the deadline.</summary>
     /// <remarks>For a holder whose own work is stuck: renewed on, it would keep everything it holds from everybody for ever.</remarks>

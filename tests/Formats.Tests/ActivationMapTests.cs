@@ -49,12 +49,12 @@ public class ActivationMapTests
 
         var table = Read(region, size);
         Assert.Equal([new SlotUser(7, SlotUse.ReadWrite)], table.UsersOf(1500));
-        Assert.False(table.MayRelease(1500));
-        Assert.True(table.MayRelease(1499));
+        Assert.NotEmpty(table.UsersOf(1500));
+        Assert.Empty(table.UsersOf(1499));
         Assert.IsType<MapChange.Unchanged>(table.Of(7).Set(1500, ActivationMode.ReadWrite, Self, 2));
 
         Apply(region, size, table.Of(7).Set(1500, ActivationMode.Inactive, Self, 2));
-        Assert.True(Read(region, size).MayRelease(1500));
+        Assert.Empty(Read(region, size).UsersOf(1500));
         Assert.True(Read(region, size).Of(7).IsIdle);
     }
 
@@ -182,7 +182,7 @@ public class ActivationMapTests
                 for (var slot = 1; slot <= 1947; slot++)
                 {
                     var covered = ActivationSector.PartOf(slot, size) == part;
-                    Assert.Equal(!covered, table.MayRelease(slot));
+                    Assert.Equal(!covered, table.UsersOf(slot) is []);
                     Assert.Equal(covered ? [new SlotUser(42, SlotUse.Unreadable)] : [], table.UsersOf(slot));
                 }
 

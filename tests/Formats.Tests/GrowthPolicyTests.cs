@@ -9,6 +9,16 @@ public class GrowthPolicyTests
     private const long MiB = 1L << 20;
     private static readonly TimeSpan TenMilliseconds = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>oVirt's numbers: chunk 2560 MiB, 20 % utilisation, hence a watermark of 2048 MiB.</summary>
+    private static readonly GrowthPolicy Ovirt = new(
+        "ovirt",
+        InitialBytes: GrowthPolicy.OvirtChunkBytes,
+        MinimumChunkBytes: GrowthPolicy.OvirtChunkBytes,
+        MaximumChunkBytes: GrowthPolicy.OvirtChunkBytes,
+        ChunkSpan: TimeSpan.Zero,
+        MinimumWatermarkBytes: 2048L << 20,
+        LatencyFactor: 0);
+
     [Fact]
     public void The_worked_example_of_the_documentation_holds()
     {
@@ -27,14 +37,14 @@ public class GrowthPolicyTests
     [InlineData(10 * GiB, 2560 * MiB)]
     [InlineData(1 * GiB, 1 * GiB)]
     [InlineData(1 * MiB, 128 * MiB)]
-    public void Ovirts_begins_with_a_chunk_or_the_whole_disk(long capacity, long initial) => Assert.Equal(initial, GrowthPolicy.Ovirt.Initial(capacity));
+    public void Ovirts_begins_with_a_chunk_or_the_whole_disk(long capacity, long initial) => Assert.Equal(initial, Ovirt.Initial(capacity));
 
     [Fact]
     public void Ovirts_grows_by_2560_MiB_and_asks_at_2048_MiB_whatever_is_measured()
     {
         foreach (var rate in new double[] { 0, 1e6, 1e9, 1e12 })
         {
-            var step = GrowthPolicy.Ovirt.Next(2560 * MiB, 110 * GiB, rate, TimeSpan.FromSeconds(3));
+            var step = Ovirt.Next(2560 * MiB, 110 * GiB, rate, TimeSpan.FromSeconds(3));
             Assert.Equal(5120 * MiB, step.TargetBytes);
             Assert.Equal(5120 * MiB - 2048 * MiB, step.ThresholdBytes);
         }
@@ -111,7 +121,7 @@ public class GrowthPolicyTests
             input =>
             {
                 var (rate, latency, more, ovirt) = input;
-                var policy = ovirt ? GrowthPolicy.Ovirt : GrowthPolicy.Default;
+                var policy = ovirt ? Ovirt : GrowthPolicy.Default;
                 var weighed = policy.Weigh(rate, latency);
                 var idle = policy.Weigh(0, TimeSpan.Zero);
                 Assert.InRange(weighed.WatermarkBytes, idle.WatermarkBytes, policy.MaximumChunkBytes);
@@ -161,7 +171,7 @@ public class GrowthPolicyTests
             input =>
             {
                 var (capacity, share, rate, latency, written, ovirt) = input;
-                var policy = ovirt ? GrowthPolicy.Ovirt : GrowthPolicy.Default;
+                var policy = ovirt ? Ovirt : GrowthPolicy.Default;
                 var maximum = CowSizes.MaximumBytes(capacity);
                 var size = maximum / policy.ExtentBytes * share / 100 * policy.ExtentBytes;
                 var step = policy.Next(size, maximum, rate, latency, written);

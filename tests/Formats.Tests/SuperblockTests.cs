@@ -146,8 +146,8 @@ public class SuperblockTests
 
         var maps = ActivationTable.Read(layout, Pool, writes.Single(write => write.OffsetBytes == layout.ActivationMaps.OffsetBytes).Bytes);
         Assert.Empty(maps.Unreadable);
-        Assert.True(maps.MayRelease(1));
-        Assert.True(maps.MayRelease(1947));
+        Assert.Empty(maps.UsersOf(1));
+        Assert.Empty(maps.UsersOf(1947));
         Assert.Equal(RecordError.None, Superblock.TryParse(writes[^1].Bytes, Domain, out _));
         Assert.All(
             HostRecordPair.ReadAll(layout, Pool, writes[0].Bytes, writes[1].Bytes),

@@ -21,7 +21,7 @@ public class ResourceLeaseTests
         Assert.Equal(new ReleaseOutcome.Released(false), await lease.ReleaseAsync());
         Assert.False(lease.MayWrite(5001));
         Assert.Equal(new AcquireOutcome.Acquired(5002), await lease.AcquireAsync(new(MinimumVersion: 5001), CancellationToken.None));
-        Assert.False(keeper.HasOutstandingWrites);
+        Assert.False(keeper.Outstanding.Any);
     }
 
     [Fact]

@@ -52,16 +52,6 @@ public sealed record GrowthPolicy(
         MinimumWatermarkBytes: DomainLimits.ExtentBytes / 2,
         LatencyFactor: 4);
 
-    /// <summary>oVirt's numbers: chunk 2560 MiB, 20 % utilisation, hence a watermark of 2048 MiB.</summary>
-    public static readonly GrowthPolicy Ovirt = new(
-        "ovirt",
-        InitialBytes: OvirtChunkBytes,
-        MinimumChunkBytes: OvirtChunkBytes,
-        MaximumChunkBytes: OvirtChunkBytes,
-        ChunkSpan: TimeSpan.Zero,
-        MinimumWatermarkBytes: 2048L << 20,
-        LatencyFactor: 0);
-
     /// <summary>For how long a writing guest has space without an SPM.</summary>
     public static readonly TimeSpan HeadroomSpan = TimeSpan.FromSeconds(15);
 

@@ -57,13 +57,6 @@ public sealed class ActivationTable
     public IReadOnlyList<SlotUser> UsersOf(int slot) =>
         [.. Busy.Select(host => new SlotUser(host.Host, host.UseOf(slot))).Where(user => user.Use != SlotUse.Inactive)];
 
-    /// <summary>
-    /// R10: the extents of a volume may be freed when no map names it. R11: a map that cannot be read names every volume.
-    /// Ask only after the commit that marked the volume as being removed is durable: an activation that began before it shows here,
-    /// one that begins after it sees the mark.
-    /// </summary>
-    public bool MayRelease(int slot) => _hosts.All(host => host.UseOf(slot) == SlotUse.Inactive);
-
     /// <summary>R10: the other hosts that write to the volume, or may; an activation for writing that finds one backs off.</summary>
     public IReadOnlyList<SlotUser> OtherWriters(int slot, int self) =>
         [.. UsersOf(slot).Where(user => user.Host != self && user.Use is SlotUse.ReadWrite or SlotUse.Working or SlotUse.Unreadable)];

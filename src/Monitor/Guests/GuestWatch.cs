@@ -32,8 +32,7 @@ public sealed partial class GuestWatch
     private volatile GuestState state;
 
     /// <param name="transport">To the guest's own QMP socket: QEMU serves one client per socket.</param>
-    /// <param name="findVolume">Which volume a node is the protocol layer of; null for every node that is none.
-    /// <see cref="NodeDescription.NbdSocketPath"/> and <see cref="VolumeKey.FromSocketPath"/> do it for served volumes.</param>
+    /// <param name="findVolume">Which volume a node is the protocol layer of; null for every node that is none.</param>
     public GuestWatch(
         IQmpTransport transport, Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, IStorageProbe storage, GrowthRule policy,
         TimeProvider clock, MonitorInstruments instruments, GuestWatchOptions? options = null)

@@ -12,9 +12,6 @@ sealed record WritePlan(long TotalBytes, long PacedBytes, TimeSpan PacedTime, in
     /// <summary>Three quarters of a gibibyte spread over the given time, the last quarter unpaced.</summary>
     public static WritePlan Demo(TimeSpan pacedTime) => new(OneGibibyte, OneGibibyte / 4 * 3, pacedTime, 256 << 10, 8);
 
-    /// <summary>As fast as it goes from the first byte on.</summary>
-    public static WritePlan Unpaced(long totalBytes) => new(totalBytes, 0, TimeSpan.Zero, 256 << 10, 8);
-
     /// <summary>How long after the beginning the request at this offset is due.</summary>
     public TimeSpan DueAt(long offset) =>
         offset < HeadBytes ? TimeSpan.Zero

@@ -71,7 +71,7 @@ public sealed class ActivationMapsTests
         var lun = await TestDomain.LunAsync();
         var domain = await PoolDomain.OpenAsync(lun);
         var (ours, theirs) = (new ActivationMaps(domain, 5, TestDomain.ThisMachine), new ActivationMaps(domain, 6, TestDomain.ThisMachine));
-        Assert.True((await ours.ReadAllAsync()).MayRelease(3));
+        Assert.Empty((await ours.ReadAllAsync()).UsersOf(3));
         await theirs.SetAsync(3, ActivationMode.ReadWrite, 1);
         Assert.Equal([new SlotUser(6, SlotUse.ReadWrite)], (await ours.ReadAllAsync()).UsersOf(3));
         TestDomain.DamageMap(lun, domain, host: 6);

@@ -31,7 +31,7 @@ public sealed class DemoPartsInterop
         {
             var disk = await qemu.OpenDiskAsync(default);
             Assert.Equal(1 << 30, disk.SizeBytes);
-            var writer = new GuestWriter(disk, pattern, WritePlan.Unpaced(Written));
+            var writer = new GuestWriter(disk, pattern, new WritePlan(Written, 0, TimeSpan.Zero, 256 << 10, 8));
             await writer.RunAsync(Task.CompletedTask, default);
             Assert.Equal((Written, 0L), (writer.WrittenBytes, writer.Errors));
             await disk.DisposeAsync();

@@ -35,7 +35,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         (disk, foreign) = (guest.Add("disk", $"/run/spm/{Key.Domain:D}/{Key.Volume:D}.sock", 200), guest.Add("other", "/elsewhere.sock", 200));
         spm.Allocated[Key] = 200;
         spm.Grown = (_, bytes) => disk.AllocatedBytes = bytes;
-        watch = new(guest.Server, node => node.NbdSocketPath is { } path ? VolumeKey.FromSocketPath(path) : null, spm, storage,
+        watch = new(guest.Server, node => node.NbdSocketPath is { } path ? SocketNames.KeyOf(path) : null, spm, storage,
             input => new(input.AllocatedBytes + 100, input.AllocatedBytes - 40), clock, new(meter));
         running = watch.RunAsync(stop.Token);
         guest.Acts.Clear();

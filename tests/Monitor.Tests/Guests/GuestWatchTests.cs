@@ -20,7 +20,8 @@ public sealed class GuestWatchTests : IDisposable
     public GuestWatchTests()
     {
         SynchronizationContext.SetSynchronizationContext(null);
-        watch = new(guest.Server, node => node.NbdSocketPath is { } path ? VolumeKey.FromSocketPath(path) : null, spm, new ProbeDouble(), Policy, clock, new(meter));
+        watch = new(guest.Server, node => node.NbdSocketPath is { } path ? SocketNames.KeyOf(path) : null, spm, new ProbeDouble(), Policy,
+            clock, new(meter));
         spm.Grown = (volume, bytes) => disks.Where(disk => Key(disks.IndexOf(disk)) == volume).ToList().ForEach(disk => disk.AllocatedBytes = bytes);
     }
 

@@ -1,7 +1,6 @@
 using FsCheck.Fluent;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Tests.Doubles;
-using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Tests.Guests;
 
@@ -29,15 +28,4 @@ public class NbdAddressTests
         from rest in ArbMap.Default.GeneratorFor<string>()
         select prefix + rest,
         name => NbdAddress.SocketPath(name));
-
-    [Fact]
-    public void A_volume_is_known_by_its_socket()
-    {
-        var key = new VolumeKey(new Guid("11111111-2222-3333-4444-555555555555"), new Guid("aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee"));
-        Assert.Equal(key, VolumeKey.FromSocketPath("/run/spm/11111111-2222-3333-4444-555555555555/aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee.sock"));
-        Assert.Null(VolumeKey.FromSocketPath("/run/spm/11111111-2222-3333-4444-555555555555/backup.sock"));
-        Assert.Null(VolumeKey.FromSocketPath("/11111111-2222-3333-4444-555555555555/aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee"));
-        Assert.Null(VolumeKey.FromSocketPath(".sock"));
-        Assert.Null(VolumeKey.FromSocketPath(""));
-    }
 }

@@ -51,7 +51,7 @@ public sealed class DemoPartsTests
         Assert.Equal(TimeSpan.FromSeconds(10), plan.DueAt(256 << 20));
         Assert.Equal(TimeSpan.FromSeconds(30), plan.DueAt(768 << 20));
         Assert.Equal(TimeSpan.FromSeconds(30), plan.DueAt(1023 << 20));
-        Assert.Equal(TimeSpan.Zero, WritePlan.Unpaced(1 << 20).DueAt(1 << 19));
+        Assert.Equal(TimeSpan.Zero, new WritePlan(1 << 20, 0, TimeSpan.Zero, 256 << 10, 8).DueAt(1 << 19));
     }
 
     [Fact]
