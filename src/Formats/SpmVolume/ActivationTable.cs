@@ -54,6 +54,10 @@ public sealed class ActivationTable
     public IEnumerable<int> ListedSlots => Busy.SelectMany(host => host.Active()).Select(entry => entry.Slot);
 
     /// <summary>Every host that uses the slot, or whose map is not readable there.</summary>
+    /// <remarks>
+    /// R10, R11: a volume's extents may be freed only if it has no users in maps that were read after its removal mark became durable.
+    /// An earlier activation then appears here, and a later one sees the mark.
+    /// </remarks>
     public IReadOnlyList<SlotUser> UsersOf(int slot) =>
         [.. Busy.Select(host => new SlotUser(host.Host, host.UseOf(slot))).Where(user => user.Use != SlotUse.Inactive)];
 
