@@ -13,7 +13,7 @@ sealed class LineLog(Action<LogLevel, string> write) : ILogger
     {
         if (IsEnabled(logLevel))
         {
-            write(logLevel, formatter(state, exception));
+            write(logLevel, formatter(state, exception) + (exception is null ? "" : Secrets.Redact($"\n{exception}")));
         }
     }
 }

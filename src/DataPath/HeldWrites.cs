@@ -1,3 +1,5 @@
+using OvirtSpm.Contracts;
+
 namespace OvirtSpm.DataPath;
 
 /// <summary>The writes of one volume that wait for it to grow, and the one question to the SPM they share.</summary>
@@ -157,8 +159,9 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
             // An SPM that never answers must not stop later writes from asking.
             return await growth.AskAsync(wanted, stop.Token).WaitAsync(options.HoldLimit, clock, stop.Token);
         }
-        catch (Exception)
+        catch (Exception failed)
         {
+            Defects.Note(failed, "an extend for held writes");
             // Whatever it was, the writes still wait and the limit still ends them; whoever answers logs its own failures.
             return GrowthAnswer.Later;
         }

@@ -320,7 +320,12 @@ sealed class GuestService(
         {
             (Name, Qmp, Watch, this.weigh, this.growsAlone, this.log) = (name, qmp, watch, weigh, growsAlone, log);
             watch.Changed += Remember;
-            running = watch.RunAsync(stop.Token);
+            running = RunAsync().NoteDefects("a guest's watch");
+            async Task RunAsync()
+            {
+                using var scope = new LogScope("guest", name);
+                await watch.RunAsync(stop.Token);
+            }
         }
 
         public string Name { get; }

@@ -33,6 +33,7 @@ internal static unsafe class DeviceCalls
         }
         catch (Exception problem)
         {
+            Defects.Note(problem, "a device request");
             return new IOException($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} failed: {problem.Message}", problem);
         }
     }

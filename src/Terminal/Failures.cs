@@ -61,6 +61,7 @@ static class Failures
     /// <returns>The exit code.</returns>
     public static int Tell(string message, string code, string? reason = null, string? host = null)
     {
+        code = reason == Defects.Reason ? Defect : code;
         var mode = current.Value ?? new Mode(Json: false);
         if (code == nameof(RefusalCode.Unavailable) && mode.WhenSilent is { } at && message.Contains(at.Node, StringComparison.Ordinal))
         {

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -33,6 +32,7 @@ static class ApiServer
             {
                 kestrel.ListenHandle((ulong)door.Handle, connections =>
                 {
+                    connections.Use(ApiErrors.NoteDefects);
                     if (door == listener)
                     {
                         connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), doors.Audit).Guard);
@@ -70,7 +70,7 @@ static class ApiServer
         {
             app.Use(new Audit(audit, node.History, TimeProvider.System).WatchAsync);
         }
-        app.Use(AnswerRefusalsAsync);
+        app.Use(ApiErrors.HandleAsync);
         app.Use(new WebPages(doors.Names).CheckAsync);
         app.UseRouting();
         app.Use(access.CheckAsync);
@@ -224,74 +224,8 @@ static class ApiServer
         && forwarder.Takes(url, caller, followsRedirects: !HttpProtocol.IsHttp10(http.Protocol))
             ? new Forwarded(forwarder, url, caller) : null;
 
-    static bool IsUpload(HttpRequest request) => HttpMethods.IsPut(request.Method) && !request.Path.StartsWithSegments("/v1/attachments");
-
-    internal static async Task AnswerRefusalsAsync(HttpContext context, RequestDelegate next)
-    {
-        if (IsUpload(context.Request) && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
-        {
-            // A piece of a disk. Also of one that is refused: the rest of it has to be read, or its sender never sees why.
-            limit.MaxRequestBodySize = context.Request.ContentLength;
-        }
-        try
-        {
-            await next(context);
-            if (context.Response is { StatusCode: StatusCodes.Status413PayloadTooLarge, HasStarted: false })
-            {
-                await context.Response.WriteAsJsonAsync(new ErrorReply(
-                    $"the request is larger than {LargestRequestBytes >> 10} KiB.", nameof(RefusalCode.Invalid)), WireJson.Options);
-            }
-        }
-        catch (Refusal refusal) when (!context.Response.HasStarted)
-        {
-            context.Response.StatusCode = Status(refusal.Code);
-            if (refusal.Code == RefusalCode.Denied)
-            {
-                Audit.Refuse(context, refusal.Message);
-            }
-            await context.Response.WriteAsJsonAsync(
-                new ErrorReply(refusal.Message, refusal.Code.ToString(), refusal.Reason, refusal.Host), WireJson.Options);
-        }
-        catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
-        {
-            context.Response.StatusCode = bad.StatusCode;
-            await context.Response.WriteAsJsonAsync(
-                new ErrorReply($"the request cannot be read: {Why(context.Request, bad)}", nameof(RefusalCode.Invalid)), WireJson.Options);
-        }
-        catch (NotSupportedException) when (!context.Response.HasStarted)
-        {
-            // A body of one of several kinds that does not say of which.
-            context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            await context.Response.WriteAsJsonAsync(new ErrorReply(
-                "the request cannot be read: it does not specify an operation. Set the field 'change' for a volume, 'op' for an upload, "
-                + "'work' for a guest.",
-                nameof(RefusalCode.Invalid)), WireJson.Options);
-        }
-        catch (IOException failed) when (!context.Response.HasStarted)
-        {
-            context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
-            await context.Response.WriteAsJsonAsync(new ErrorReply(failed.Message, nameof(RefusalCode.Unavailable)), WireJson.Options);
-        }
-    }
-
-    /// <remarks>Without a body the framework speaks to who wrote the server.</remarks>
-    static string Why(HttpRequest request, BadHttpRequestException bad) => bad.InnerException?.Message
-        ?? (request.ContentLength is null or 0 && !request.Headers.ContainsKey("Transfer-Encoding") && !HttpMethods.IsGet(request.Method) ? "it has no body, and JSON is expected." : bad.Message);
-
-    static int Status(RefusalCode code) => code switch
-    {
-        RefusalCode.Invalid => StatusCodes.Status400BadRequest,
-        RefusalCode.OutOfRange => StatusCodes.Status416RangeNotSatisfiable,
-        RefusalCode.NotFound => StatusCodes.Status404NotFound,
-        RefusalCode.Conflict => StatusCodes.Status409Conflict,
-        RefusalCode.NotLeader => StatusCodes.Status421MisdirectedRequest,
-        RefusalCode.NoSpace => StatusCodes.Status507InsufficientStorage,
-        RefusalCode.OutcomeUnknown => StatusCodes.Status504GatewayTimeout,
-        RefusalCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
-        RefusalCode.Denied => StatusCodes.Status403Forbidden,
-        RefusalCode.Unsupported => StatusCodes.Status501NotImplemented,
-        _ => StatusCodes.Status500InternalServerError,
-    };
+    internal static bool IsUpload(HttpRequest request) =>
+        HttpMethods.IsPut(request.Method) && !request.Path.StartsWithSegments("/v1/attachments");
 
     sealed class Forwarded(IForwarder forwarder, string url, Caller caller) : IResult
     {

@@ -24,7 +24,18 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
 
     public async Task WatchAsync(HttpContext context, RequestDelegate next)
     {
-        await next(context);
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            Record(context);
+        }
+    }
+
+    void Record(HttpContext context)
+    {
         if (IsRefused(context))
         {
             Refused(context);
@@ -93,10 +104,12 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     AuditLine Line(HttpContext context, string kind)
     {
         var (caller, subject) = (Access.CallerOf(context), context.Features.Get<Subject>());
+        static string? Redact(string? text) => text is null ? null : Secrets.Redact(text);
         return new AuditLine(
             kind, clock.GetUtcNow(), caller?.Who, caller?.Role.ToString().ToLowerInvariant(),
             context.Connection is { RemoteIpAddress: null } ? "socket" : context.Request.IsHttps ? "https" : "http", Operators.AddressOf(context),
-            $"{context.Request.Method} {context.Request.Path}", subject?.What, subject?.Request, context.Response.StatusCode, context.Features.Get<Reason>()?.Why);
+            Secrets.Redact($"{context.Request.Method} {context.Request.Path}"), Redact(subject?.What), subject?.Request,
+            context.Response.StatusCode, Redact(context.Features.Get<Reason>()?.Why), Id: context.TraceIdentifier);
     }
 
     /// <remarks>Whatever stands in it, it stays one line and shows what it is: all that is not ASCII is escaped.</remarks>
@@ -114,5 +127,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
 /// <param name="What">As the command line would say it.</param>
 /// <param name="Request">R24: its id.</param>
 /// <param name="More">Refusals before this one that were too many to be written.</param>
+/// <param name="Id">The id of the HTTP request in debug lines and defects.</param>
 sealed record AuditLine(
-    string Audit, DateTimeOffset Time, string? Who, string? Role, string Over, string? From, string Verb, string? What, string? Request, int Status, string? Why, int? More = null);
+    string Audit, DateTimeOffset Time, string? Who, string? Role, string Over, string? From, string Verb, string? What, string? Request,
+    int Status, string? Why, int? More = null, string? Id = null);

@@ -11,7 +11,7 @@ static class PageRoutes
     public static void Map(WebApplication app, INodeService node, ApiDoors doors)
     {
         var readings = new LiveReadings(new NodeSight(node, doors.Others), TimeProvider.System);
-        _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping);
+        _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping).NoteDefects("recording the space history");
         app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
             LiveStream.SendAsync(http, readings, Introduce(http), () => MayLookAsync(http, doors.People)));
         MapFilesAndSession(app);

@@ -46,7 +46,7 @@ static class RoleMapping
             EndpointBuilder = endpoint,
             ServiceProvider = routes.ServiceProvider,
             RouteParameterNames = ((RouteEndpointBuilder)endpoint).RoutePattern.Parameters.Select(parameter => parameter.Name),
-            // ApiServer.AnswerRefusalsAsync explains an unreadable request. The default is an empty 400.
+            // ApiErrors explains an unreadable request. The default is an empty 400.
             ThrowOnBadRequest = true,
         };
     }

@@ -76,28 +76,23 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
 
     async Task RunAsync<T>(Entry entry, Func<IProgress<double>, CancellationToken, Task<T>> act) where T : class
     {
+        var task = Read(entry).Reply();
+        using var scope = new LogScope("task", task.Task);
+        DiagnosticLog.Tasks.Debug($"{task.Kind} of {task.Volume} started");
         Func<TaskStatus, TaskStatus> end;
         try
         {
             var result = await act(entry, entry.Stop.Token);
             end = status => status.Done(result);
         }
-        catch (Refusal refusal)
-        {
-            end = status => status.Failed(refusal);
-        }
         catch (OperationCanceledException)
         {
             end = status => status.Stopped();
         }
-        catch (IOException failed)
+        catch (Exception failed)
         {
-            end = status => status.Failed(Refusal.Unavailable(failed.Message));
-        }
-        catch (Exception broken)
-        {
-            // Told, not thrown: nobody waits for this call, and the work has ended all the same.
-            end = status => status.Failed(Refusal.Damaged($"a bug in this program stopped it: {broken.GetType().Name}: {broken.Message}"));
+            var refusal = Defects.RefusalOf(failed, DiagnosticLog.Tasks, $"task {task.Task} ({task.Kind})");
+            end = status => status.Failed(refusal);
         }
         lock (gate)
         {
@@ -112,6 +107,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
                 }
             }
         }
+        DiagnosticLog.Tasks.Debug($"{task.Kind} ended: {Read(entry).Reply().State}");
         entry.Ended.SetResult();
         OnEnded?.Invoke(Read(entry).Reply());
     }

@@ -123,6 +123,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         // Whatever it is: whoever looks has to see that what is shown is old.
         catch (Exception failed)
         {
+            Defects.Note(failed, "a reading for the web UI");
             troubles[what] = failed.Message;
         }
     }

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Contracts;
 
 namespace OvirtSpm.DataPath.Nbd;
 
@@ -265,6 +266,7 @@ public sealed class NbdServer : IAsyncDisposable
         }
         catch (Exception problem)
         {
+            Defects.Note(problem, "an NBD connection");
             options.Logger.LogWarning("A client of {Path} was dropped: {Message}", SocketPath, problem.Message);
         }
         finally

@@ -28,13 +28,19 @@ sealed class AttachmentList(string directory, Guid boot, ILogger log)
     public Attachment? Current(Attachment earlier) => All.Find(one => one.Start == earlier.Start);
 
     /// <exception cref="IOException">Nothing was recorded.</exception>
-    public void Put(Attachment attachment) => Change(list => list.RemoveAll(other => other.Key == attachment.Key).Add(attachment));
+    public void Put(Attachment attachment) => Change(list => list.RemoveAll(other => other.Key == attachment.Key).Add(Logged(attachment)));
 
     /// <summary>Changes those that are still there, in one write.</summary>
     public void Update(IReadOnlyList<Attachment> which, Func<Attachment, Attachment> change) =>
-        Change(list => [.. list.Select(one => which.Any(wanted => wanted.Start == one.Start) ? change(one) : one)]);
+        Change(list => [.. list.Select(one => which.Any(wanted => wanted.Start == one.Start) ? Logged(change(one)) : one)]);
 
     public void Remove(Attachment attachment) => Change(list => list.RemoveAll(other => other.Start == attachment.Start));
+
+    static Attachment Logged(Attachment one)
+    {
+        DiagnosticLog.Migration.Debug($"disk {one.Disk} of {one.User}: {one.State}, peer={one.Peer} migrating={one.IsMigrating}");
+        return one;
+    }
 
     /// <summary>Serializes activations of the same disk. It is never held while waiting for libvirt.</summary>
     public async Task<IDisposable> LockAsync(params IEnumerable<Guid> disks)

@@ -22,6 +22,7 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
         }
         catch (Exception failed)
         {
+            Defects.Note(failed, "releasing idle disks");
             // Whatever failed, the node must go on to release its leases.
             host.Log.Warn($"idle disks may stay attached to this host until its node runs again: {failed.Message}");
         }

@@ -165,6 +165,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             }
             catch (Exception failed)
             {
+                Defects.Note(failed, "maintaining an attachment");
                 var trouble = $"{what}: {failed.Message.TrimEnd('.')}";
                 work[key] = (turn.Task, trouble);
                 if (trouble != before.Trouble && !host.Ending.IsCancellationRequested)

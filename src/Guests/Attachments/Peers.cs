@@ -22,6 +22,9 @@ sealed class Peers(LiveHost host)
         return (name, KnownHost.Call(id, name));
     }
 
-    public async Task AskAsync(int id, PeerStep step) =>
+    public async Task AskAsync(int id, PeerStep step)
+    {
+        DiagnosticLog.Migration.Debug($"sending step {step.GetType().Name} to host id {id}");
         await host.Members.At((await host.Membership.ReadRecordAsync(id))?.Url ?? "").AskPeerAsync(step);
+    }
 }

@@ -157,7 +157,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
 
     public async Task RunAsync(CancellationToken stop)
     {
-        _ = new DeferredStarts(disks, poolDisks).RunAsync(stop);
+        _ = new DeferredStarts(disks, poolDisks).RunAsync(stop).NoteDefects("starting deferred guests");
         Dictionary<string, (Task Check, object? Seen)> checks = [];
         stop.Register(host.Links.Stop);
         var publishing = Task.CompletedTask;

@@ -72,8 +72,10 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     public void End(VolumeReply? result, Refusal? why)
     {
         var last = Reply() with { CanCancel = false, Guest = Told with { Waits = null, Exports = null } };
+        // Clients retry on the other reasons, which is safe only before a task has started.
+        var reason = why?.Reason is Defects.Reason ? why.Reason : null;
         ended.SetResult(why is null ? last with { State = "done", Progress = 1, Result = result }
             : isCancelled && Failure is null ? last with { State = "cancelled" }
-            : last with { State = "failed", Error = why.Message, Code = $"{why.Code}" });
+            : last with { State = "failed", Error = why.Message, Code = $"{why.Code}", Reason = reason });
     }
 }

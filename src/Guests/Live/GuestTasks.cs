@@ -191,6 +191,8 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
 
     async Task EndAsync(GuestTask task, Func<Task<VolumeReply>> run)
     {
+        using var scope = new LogScope("task", task.Id);
+        DiagnosticLog.Tasks.Debug($"{task.Noun} of guest '{task.Note.Guest}' started");
         (VolumeReply? Result, Refusal? Why) outcome;
         try
         {
@@ -198,7 +200,8 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         }
         catch (Exception failed) when (!host.Ending.IsCancellationRequested)
         {
-            outcome = (null, task.Note.IsDone ? null : TaskRun.RefusalOf(failed));
+            var refusal = TaskRun.RefusalOf(failed, task);
+            outcome = (null, task.Note.IsDone ? null : refusal);
         }
         lock (tasks)
         {
@@ -209,6 +212,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
                 tasks.Remove(old.Id);
             }
         }
+        DiagnosticLog.Tasks.Debug($"{task.Noun} ended: {task.Reply().State}");
         onEnded(task.Reply());
     }
 

@@ -49,6 +49,7 @@ sealed record LiveHost(
     /// <summary>Until an SPM has answered.</summary>
     public async Task AskSpmAsync(GuestTask task, LiveStep step)
     {
+        DiagnosticLog.Tasks.Debug($"requesting step {step.GetType().Name} from the SPM");
         for (step = step with { Task = task.Id, Devices = Volumes.Devices }; ; await PauseAsync(AskAgainAfter))
         {
             try
@@ -71,6 +72,7 @@ sealed record LiveHost(
     public Task DecideAsync(GuestTask task, bool isDecided)
     {
         Ending.ThrowIfCancellationRequested();
+        DiagnosticLog.Tasks.Debug($"{(isDecided ? "recording" : "clearing")} the commit decision");
         return verdicts.ChangeAsync(Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
     }
 

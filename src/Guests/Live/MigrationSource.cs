@@ -30,6 +30,7 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
             throw Refusal.Unsupported($"guest '{guest.Name}' is managed by libvirt, which must migrate it itself, "
                 + "or it has a disk that is active with --exclusive.");
         }
+        DiagnosticLog.Migration.Debug($"sending guest '{guest.Name}' to {asked.Via}");
         await guest.Orders.RunAsync("migrate", new { Uri = asked.Via });
     }
 
@@ -39,6 +40,7 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         {
             return;
         }
+        DiagnosticLog.Migration.Debug($"cancelling the migration of guest '{guest.Name}'");
         await guest.Orders.RunAsync("migrate_cancel");
         if (await StatusAsync(guest) == "postmigrate" && asked.Continue && asked.Disks.All(disk => host.Find(disk) is { ReadOnly: false }))
         {
@@ -66,6 +68,7 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         }
         foreach (var disk in disks)
         {
+            DiagnosticLog.Migration.Debug($"releasing volume {disk} to the destination");
             // NBD has no locks: only this keeps a guest that is continued here from writing.
             await host.Node().DeactivateAsync($"{disk}", force: guest is not null);
         }

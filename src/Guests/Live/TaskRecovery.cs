@@ -33,6 +33,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
             }
             catch (Exception later) when (!ending.IsCancellationRequested)
             {
+                Defects.Note(later, "resuming guest tasks");
                 if (later.Message != said)
                 {
                     host.Log.Warn($"interrupted guest operations cannot be resumed yet: {said = later.Message}");

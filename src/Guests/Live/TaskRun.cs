@@ -10,12 +10,12 @@ sealed class TaskRun(LiveHost host, GuestTask task)
     readonly LiveFlow flow = LiveFlow.Of(host, task);
     bool hasLostGuest;
 
-    public static Refusal RefusalOf(Exception failed) => failed switch
+    public static Refusal RefusalOf(Exception failed, GuestTask? task = null) => failed switch
     {
         Refusal refusal => refusal,
         QmpCommandException => Refusal.Conflict($"{failed.Message}."),
         IOException => Refusal.Unavailable($"{failed.Message.TrimEnd('.')}."),
-        _ => Refusal.Damaged($"a bug in this program stopped it: {failed.GetType().Name}: {failed.Message}"),
+        _ => Defects.RefusalOf(failed, DiagnosticLog.Tasks, task is null ? "a guest task" : $"task {task.Id} ({task.Note.Kind})"),
     };
 
     public async Task<VolumeReply> RunAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
@@ -32,7 +32,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         }
         catch (Exception failed) when (!host.Ending.IsCancellationRequested)
         {
-            task.Failure = RefusalOf(failed);
+            task.Failure = RefusalOf(failed, task);
         }
         return await SettleAsync();
     }
@@ -49,8 +49,11 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             }
             catch (Exception later) when (!host.Ending.IsCancellationRequested)
             {
+                Defects.Note(later, "settling a guest task");
+                DiagnosticLog.Tasks.Debug($"not settled yet: {later.Message}");
                 // The first failures are those of a QEMU that ends.
-                if (pause > 2 * FirstPause && RefusalOf(later).Message is var why && why != task.Told.Waits)
+                if (pause > 2 * FirstPause && (later is Refusal ? later.Message : $"{later.Message.TrimEnd('.')}.") is var why
+                    && why != task.Told.Waits)
                 {
                     task.Waits(why);
                     host.Log.Warn($"task {task.Id} ({task.Note.Kind}) is waiting: {why}");
@@ -93,6 +96,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             guest.Watch.LookAnew();
         }
         var isDecided = await host.IsDecidedAsync(task);
+        DiagnosticLog.Tasks.Debug($"settling: committed={isDecided} guestExited={hasLostGuest} markedVolumes={pool.Marked.Count}");
         if (isDecided)
         {
             task.Remember(task.Note with { IsDone = true });

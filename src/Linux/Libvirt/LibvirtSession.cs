@@ -122,6 +122,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     async Task<JsonElement> ExecuteAsync(string command, JsonElement? arguments)
     {
+        DiagnosticLog.Qmp.Debug($"command through libvirt: {command}");
         var line = $$"""{"execute":"{{command}}","arguments":{{arguments?.GetRawText() ?? "{}"}}}""";
         return QmpParser.Parse(Encoding.UTF8.GetBytes(await CallAsync(() => domain.MonitorCommand(line), default)), 0) switch
         {

@@ -27,6 +27,7 @@ static class ProcessRunner
         try
         {
             var process = Process.Start(start)!;
+            ProcessLog.Started(process, command);
             if (!talks)
             {
                 process.StandardInput.Close();
@@ -53,6 +54,7 @@ static class ProcessRunner
         {
             var (output, errors) = (process.StandardOutput.ReadToEndAsync(stop), process.StandardError.ReadToEndAsync(stop));
             await process.WaitForExitAsync(stop);
+            ProcessLog.Exited(process);
             return (process.ExitCode, await output, await errors);
         }
         catch (OperationCanceledException)
@@ -72,12 +74,14 @@ static class ProcessRunner
         try
         {
             await process.WaitForExitAsync(ended.Token);
+            ProcessLog.Exited(process);
             return true;
         }
         catch (OperationCanceledException)
         {
             (kill ?? process.Kill)();
             await process.WaitForExitAsync(CancellationToken.None);
+            ProcessLog.Exited(process);
             stop.ThrowIfCancellationRequested();
             return false;
         }
@@ -111,7 +115,9 @@ static class ProcessRunner
             string[] command, string risk, string directory, (string, string?)[]? environment = null, bool talks = false)
         {
             var started = new TaskCompletionSource<Process>(TaskCreationOptions.RunContinuationsAsynchronously);
-            starts.Add(() =>
+            var caller = ExecutionContext.Capture()!;
+            // The caller's context labels the log line with its request or task.
+            starts.Add(() => ExecutionContext.Run(caller, _ =>
             {
                 try
                 {
@@ -123,7 +129,7 @@ static class ProcessRunner
                 {
                     started.SetException(failed);
                 }
-            });
+            }, null));
             return started.Task;
         }
 

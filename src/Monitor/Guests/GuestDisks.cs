@@ -199,6 +199,7 @@ internal sealed class GuestDisks(
         }
         catch (Exception error)
         {
+            MonitorTrace.PortFailed?.Invoke(error);
             reason = $"the volume's sizes could not be read: {error.Message}";
         }
         post(() => Attached(disk, attachment, sizes, reason, armedBytes));
@@ -272,6 +273,7 @@ internal sealed class GuestDisks(
         }
         catch (Exception error)
         {
+            MonitorTrace.PortFailed?.Invoke(error);
             return new ExtendAnswer.Refused(error.Message);
         }
     }

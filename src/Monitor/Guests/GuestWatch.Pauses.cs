@@ -108,6 +108,7 @@ public sealed partial class GuestWatch
         }
         catch (Exception error)
         {
+            MonitorTrace.PortFailed?.Invoke(error);
             return new StorageVerdict.Broken(error.Message);
         }
     }

@@ -76,8 +76,11 @@ public sealed class QmpSession : IAsyncDisposable
         {
             using var timeout = new CancellationTokenSource(limits.CommandTimeout, clock);
             using var stopping = stop.UnsafeRegister(source => ((CancellationTokenSource)source!).Cancel(), timeout);
+            MonitorTrace.Qmp?.Invoke($"command {id}: {command}");
             await SendAsync(Format(command, id, arguments), timeout.Token);
-            return await reply.WaitAsync(timeout.Token);
+            var value = await reply.WaitAsync(timeout.Token);
+            MonitorTrace.Qmp?.Invoke($"command {id} succeeded");
+            return value;
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
@@ -220,6 +223,7 @@ public sealed class QmpSession : IAsyncDisposable
         switch (message)
         {
             case QmpMessage.Event happened:
+                MonitorTrace.Qmp?.Invoke($"event {happened.Value.Name}");
                 if (events.Writer.TryWrite(happened.Value))
                     return true;
                 End($"{limits.WaitingEvents} events were not processed in time", null);
@@ -228,6 +232,7 @@ public sealed class QmpSession : IAsyncDisposable
                 Answer(id)?.Reply.TrySetResult(reply.Value);
                 return true;
             case QmpMessage.Error { Id: { } id } error when Answer(id) is { } asked:
+                MonitorTrace.Qmp?.Invoke($"command {id} failed: {error.ErrorClass}: {error.Description}");
                 asked.Reply.TrySetException(new QmpCommandException(asked.Command, error.ErrorClass, error.Description));
                 return true;
             // An error without an id answers a line QEMU could not read: ours was garbled, nothing after it can be trusted.
@@ -259,6 +264,7 @@ public sealed class QmpSession : IAsyncDisposable
             waiting = [.. open.Values.Select(asked => asked.Reply)];
             open.Clear();
         }
+        MonitorTrace.Qmp?.Invoke($"session ended: {reason}");
         closing.Cancel();
         events.Writer.TryComplete(ended);
         foreach (var reply in waiting)

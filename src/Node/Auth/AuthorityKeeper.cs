@@ -68,7 +68,7 @@ sealed class AuthorityKeeper(
             }
             catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
             {
-                log.Tell(LogLevel.Debug, $"the pool's CA: {later.Message}");
+                log.Say($"the pool's CA: {later.Message}");
             }
             await Task.Delay(own is null ? Seeking : Looking, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -84,7 +84,7 @@ sealed class HistoryQueue(
             if (!isRunning)
             {
                 isRunning = true;
-                _ = Task.Run(RunAsync);
+                _ = Task.Run(RunAsync).NoteDefects("writing the event log");
             }
         }
         if (dropped > 0)
@@ -159,6 +159,7 @@ sealed class HistoryQueue(
         }
         catch (Exception failed)
         {
+            Defects.Note(failed, "writing the event log");
             // Whatever it is, it must not end the node, nor this loop.
             return (0, batch.Count, $"{failed.GetType().Name}: {failed.Message}");
         }

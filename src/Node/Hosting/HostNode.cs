@@ -192,7 +192,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                 continue;
             }
             // Without a guest's volume there is nothing to drop, and the SPM's part does not wait for storage that does not answer.
-            var dropping = DropUnmarkedAsync(stop);
+            var dropping = DropUnmarkedAsync(stop).NoteDefects("closing unmarked volumes");
             if (first)
             {
                 joined();
@@ -257,7 +257,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         };
         leader.Join(role, PoolOf);
         using var serving = new CancellationTokenSource();
-        var clearing = TendAsync(serving.Token);
+        var clearing = TendAsync(serving.Token).NoteDefects("periodic maintenance");
         await role.RunAsync(lost, stop);
         serving.Cancel();
         if (lost.IsCompleted)

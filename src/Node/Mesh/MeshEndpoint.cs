@@ -73,8 +73,9 @@ sealed class MeshEndpoint : ReceiveActor
         {
             words = new RefusedMessage(RefusalCode.Unavailable, failed.Message);
         }
-        catch (Exception)
+        catch (Exception failed)
         {
+            Defects.Note(failed, "another host's message");
             // Asked over HTTP it says what is wrong; without an answer the asker would wait.
             words = new ElsewhereMessage();
         }

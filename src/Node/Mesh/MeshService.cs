@@ -65,6 +65,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             }
             catch (Exception failed)
             {
+                Defects.Note(failed, "host messaging");
                 // Whatever it is, it must not end this loop; and what was seen before must not send an SPM away.
                 Forget();
                 if (failure != failed.Message)

@@ -47,7 +47,7 @@ sealed partial class SpmRole
                     $"acquired the SPM lease, version {version}, but could not take over the pool: {unguarded}");
                 return (0, true);
             }
-            _ = DisarmInTimeAsync(fence);
+            _ = DisarmInTimeAsync(fence).NoteDefects("disarming the watchdog");
             var beginning = pool.BeginAsync(fence);
             // A takeover whose storage never answers must not outlast the host id: nobody would join again.
             if (await Task.WhenAny(beginning, lost) != beginning)
@@ -219,6 +219,7 @@ sealed partial class SpmRole
         }
         catch (Exception broken)
         {
+            Defects.Note(broken, "the recovery of unfinished operations");
             // S4: what cannot even be judged ends the term, not silently the recovery.
             begun.Fence.Close($"the recovery of unfinished operations failed: {broken.Message}");
         }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Linux;
+using OvirtSpm.Monitor;
 
 namespace OvirtSpm.Node.Startup;
 
@@ -10,10 +11,25 @@ namespace OvirtSpm.Node.Startup;
 /// </remarks>
 static class NodeLog
 {
-    public static ILogger Open()
+    /// <summary>Directs all categories of this process to stderr.</summary>
+    /// <param name="levels">See <see cref="LogLevels"/>.</param>
+    /// <returns>The logger for messages to operators.</returns>
+    public static ILogger Open(string? levels)
     {
         var forJournal = JournalStream.ReadsErrors(Environment.GetEnvironmentVariable("JOURNAL_STREAM"));
-        return new LineLog((level, text) => Console.Error.WriteLine(forJournal ? ForJournal(level, text) : ForPeople(DateTime.UtcNow, text)));
+        // A last resort: the runtime raises this only when it collects the task.
+        TaskScheduler.UnobservedTaskException += (_, lost) => Defects.Note(lost.Exception.GetBaseException(), "a background operation");
+        return Open(levels, new NodeLogProvider(
+            (level, text) => Console.Error.WriteLine(forJournal ? ForJournal(level, text) : ForPeople(DateTime.UtcNow, text)),
+            OpenAudit()));
+    }
+
+    public static ILogger Open(string? levels, ILoggerProvider provider)
+    {
+        DiagnosticLog.Use(new LoggerFactory([provider], LogLevels.Parse(levels)));
+        MonitorTrace.Qmp = DiagnosticLog.Qmp.IsDebugEnabled ? line => DiagnosticLog.Qmp.Debug($"{line}") : null;
+        MonitorTrace.PortFailed = failed => Defects.Note(failed, "a guest's watch");
+        return DiagnosticLog.Node.Logger;
     }
 
     /// <summary>For programs: a line as it is, with a priority where the journal reads.</summary>

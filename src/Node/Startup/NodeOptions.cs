@@ -100,5 +100,8 @@ sealed class NodeOptions
     /// <summary>R31: how long a write behind the end of its volume is held before it fails with ENOSPC.</summary>
     public double HoldLimitSeconds { get; set; } = 20;
 
+    /// <summary>See <see cref="LogLevels"/>.</summary>
+    public string? LogLevel { get; set; }
+
     public DomainAddress Domain() => new(Lun!, SectorSize, Devices);
 }

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
@@ -23,7 +24,21 @@ static class NodeHost
     public static async Task<int> RunAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find, CancellationToken stop)
     {
         DescriptorStore.Open();
-        var log = NodeLog.Open();
+        var log = NodeLog.Open(options.LogLevel);
+        try
+        {
+            return await RunWithHostIdAsync(options, find, log, stop);
+        }
+        catch (Exception failed)
+        {
+            Defects.Note(failed, "the node");
+            throw;
+        }
+    }
+
+    static async Task<int> RunWithHostIdAsync(
+        NodeOptions options, Func<DomainAddress, DomainPlace> find, ILogger log, CancellationToken stop)
+    {
         if (options.HostId != 0)
         {
             return await RunAsync(options, find, [], log, stop);
@@ -85,6 +100,11 @@ static class NodeHost
         NodeOptions options, IDomainRuntime domain, Socket? listener, Socket? gateway, string url, ServiceStatus service, ILogger log,
         CancellationToken stop)
     {
+        BackgroundLoop[] loops =
+        [
+            .. domain.Background,
+            new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", StartupMemory.GiveBackAsync),
+        ];
         using var life = new NodeLife(
             () =>
             {
@@ -93,9 +113,7 @@ static class NodeHost
                     listener is null ? LocalSocket.AddressOf(SocketPlace.OfApi(options.State)) : $"http://{listener.LocalEndPoint}");
             },
             ending => domain.RunAsync(service.Ready, ending),
-            [.. domain.Background.Select(loop => loop.RunAsync), ended => service.RunAsync(domain.Service, ended),
-                StartupMemory.GiveBackAsync],
-            ClientPatience);
+            [.. loops.Select(loop => (Func<CancellationToken, Task>)loop.RunAsync)], ClientPatience);
         using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
         var peers = domain.Peers;
         await using var app = ApiServer.Build(listener, domain.Service, life, new ApiDoors(

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using OvirtSpm.Api.Http;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Gateway;
 
@@ -17,14 +18,15 @@ static class GatewayHost
     public static Command Create()
     {
         var command = new Command("gateway", "Run the gateway, which serves all domains of this host on one port.");
-        command.SetAction((_, stop) => RunAsync(stop));
+        command.Add(NodeSettings.LogLevel);
+        command.SetAction((parsed, stop) => RunAsync(parsed.GetValue(NodeSettings.LogLevel), stop).NoteDefects("the gateway"));
         return command;
     }
 
-    static async Task RunAsync(CancellationToken stop)
+    static async Task RunAsync(string? logLevel, CancellationToken stop)
     {
         using var nodes = new NodeLinks();
-        var (home, log) = (nodes.Domains.Home, NodeLog.Open());
+        var (home, log) = (nodes.Domains.Home, NodeLog.Open(logLevel ?? nodes.Domains.Home.Options.LogLevel));
         var url = home.SharedAddress?.Url
             ?? throw Refusal.Conflict(home.Problem ?? "this host has one domain, and needs no gateway. 'spm domain attach' adds another.");
         using var listener = NodeHost.Listen(home.Options.Listen);
@@ -49,6 +51,7 @@ static class GatewayHost
         {
             kestrel.ListenHandle((ulong)listener.Handle, connections =>
             {
+                connections.Use(ApiErrors.NoteDefects);
                 connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), audit).Guard).Use(access.Remember);
                 TlsListener.Open(connections, members: null, tokens, new Passthrough(nodes).Divert);
             });
@@ -58,7 +61,7 @@ static class GatewayHost
         builder.Services.AddRouting().Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(1));
         var app = builder.Build();
         app.Use(new Audit(audit, history: null, TimeProvider.System).WatchAsync);
-        app.Use(ApiServer.AnswerRefusalsAsync);
+        app.Use(ApiErrors.HandleAsync);
         app.Use(new WebPages([options.Name!, new Uri(url).Host, .. ThisHost.Names()]).CheckAsync);
         app.UseRouting();
         app.Use(access.CheckAsync);

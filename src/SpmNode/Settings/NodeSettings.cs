@@ -64,7 +64,16 @@ static class NodeSettings
             + "keep it below 30 for guests with SATA or IDE disks",
     };
 
-    public static IReadOnlyList<Option> Options => [lun, devices, hostId, name, listen, insecureListen, loopback, adminGroup, guestGroup, advertise, tlsCertificate, tlsKey, messages, messagesPort, state, sectorSize, activation, tail, watchdog, sleep, holdLimit];
+    public static readonly Option<string?> LogLevel = new("--log-level")
+    {
+        Description = "debug, info (the default), warning or error; also per category, as in info,qmp=debug",
+    };
+
+    public static IReadOnlyList<Option> Options =>
+    [
+        lun, devices, hostId, name, listen, insecureListen, loopback, adminGroup, guestGroup, advertise, tlsCertificate, tlsKey, messages,
+        messagesPort, state, sectorSize, activation, tail, watchdog, sleep, holdLimit, LogLevel,
+    ];
 
     public static NodeOptions Read(ParseResult parsed, string? file)
     {
@@ -138,6 +147,7 @@ static class NodeSettings
             [nameof(NodeOptions.Tail)] = parsed.GetValue(tail)?.ToString(),
             [nameof(NodeOptions.Watchdog)] = parsed.GetValue(watchdog),
             [nameof(NodeOptions.Sleep)] = parsed.GetValue(sleep),
+            [nameof(NodeOptions.LogLevel)] = parsed.GetValue(LogLevel),
             [nameof(NodeOptions.HoldLimitSeconds)] = parsed.GetValue(holdLimit)?.ToString(System.Globalization.CultureInfo.InvariantCulture),
         };
         return given.Where(pair => pair.Value is not null).ToDictionary();
@@ -191,6 +201,7 @@ static class NodeSettings
         {
             throw Refusal.Invalid($"{options.MessagesPort} is not a valid port: use --messages-port 0 to 65535; 0 lets the kernel choose.");
         }
+        _ = LogLevels.Parse(options.LogLevel);
         if (options.Sleep is not (null or "logind" or "none"))
         {
             throw Refusal.Invalid($"'{options.Sleep}' is not a source of suspend notifications: use --sleep logind or none.");

@@ -217,6 +217,7 @@ sealed class FileTerm : ITerm
                 throw Refusal.Unknown(
                     $"{what}, or the outcome is unknown: this host lost the SPM role during the operation. It is safe to try again.");
             }
+            DiagnosticLog.Commits.Debug($"renamed {from} to {to} in {clock.GetElapsedTime(started).TotalMilliseconds:0.0} ms");
             counters.Committed(1, clock.GetElapsedTime(started));
         }
         catch (IOException failed)

@@ -121,6 +121,7 @@ sealed class LiveOperations
             }
             catch (Exception later)
             {
+                Defects.Note(later, "concluding a live operation");
                 // Whatever it is: one operation that cannot be ended must not cost the pool its SPM.
                 if (waitsFor.GetValueOrDefault(operation) != later.Message)
                 {

@@ -68,6 +68,7 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         }
         catch (Exception later)
         {
+            Defects.Note(later, "the recovery of an operation");
             // Whatever it is: one operation that cannot be ended must not cost the pool its SPM, this one and every next.
             var why = later is Refusal or IOException ? later.Message : $"{later.GetType().Name}: {later.Message}";
             if (!journal.Open.Contains(operation))

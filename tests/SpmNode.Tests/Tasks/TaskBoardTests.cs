@@ -95,7 +95,8 @@ public sealed class TaskBoardTests
         var board = new TaskBoard();
         foreach (var (id, thrown, code) in new (string, Exception, string)[]
         {
-            ("1", Refusal.NoSpace("the pool is full"), "NoSpace"), ("2", new IOException("gone"), "Unavailable"), ("3", new InvalidOperationException("broken"), "Damaged"),
+            ("1", Refusal.NoSpace("the pool is full"), "NoSpace"), ("2", new IOException("gone"), "Unavailable"),
+            ("3", new InvalidOperationException("broken"), "Unavailable"),
             ("4", new OperationCanceledException("by itself"), "Unavailable"),
         })
         {

@@ -50,6 +50,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 + "and the new QEMU is still waiting.");
         }
         Work.Keep(Work.Note with { HasStarted = true, MustContinue = runs });
+        DiagnosticLog.Migration.Debug($"QEMU listens on {via}; asking the source to send the guest");
         await source.AskPeerAsync(new PeerStep.Send(Disks, via));
     }
 
@@ -100,6 +101,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         if (Work.Note.HasStarted && !Work.Note.IsDone && await SourceAsync() is { } source)
         {
+            DiagnosticLog.Migration.Debug($"QEMU has exited; asking {source.Address} to keep the guest");
             await source.AskPeerAsync(new PeerStep.Abort(Disks, Work.Note.MustContinue));
             Work.Told = Work.Told with { Remark = "The guest stays on the source host." };
         }
@@ -181,10 +183,12 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 {
                     return false;
                 }
+                DiagnosticLog.Migration.Debug($"the guest has arrived; asking {source.Address} to release its disks");
                 await source.AskPeerAsync(new PeerStep.Yield(Disks, arrived is not null || Work.Note.HasStarted, Quit: Work.Note.HasStarted));
             }
             foreach (var disk in Waiting)
             {
+                DiagnosticLog.Migration.Debug($"making volume {disk} writable");
                 await Host.Volumes.TurnAsync(disk, LayerUse.Top);
             }
             return true;

@@ -157,7 +157,7 @@ sealed class VolumeActivator
             var there = await Exporter.ServeAsync(view, now, slot, readOnly, lease, route: route);
             if (lease is not null)
             {
-                _ = leases.WatchAsync(there, lease);
+                _ = leases.WatchAsync(there, lease).NoteDefects("watching a volume lease");
             }
             return there;
         }

@@ -37,7 +37,7 @@ sealed class FenceRequests(
         catch (Refusal refused)
         {
             var isRepeated = Interlocked.Exchange(ref lastLogged, refused.Message) == refused.Message;
-            log.Tell(isRepeated || refused.Code == RefusalCode.NotFound ? LogLevel.Debug : LogLevel.Warning, refused.Message);
+            log.Tell(isRepeated || refused.Code == RefusalCode.NotFound ? LogLevel.Information : LogLevel.Warning, refused.Message);
             return false;
         }
     }

@@ -139,6 +139,7 @@ sealed class PoolWorker(
                 }
                 catch (Exception broken)
                 {
+                    Defects.Note(broken, "a commit");
                     // R6: what reached the storage is not known; no further write in this epoch. Whoever has an answer already keeps it.
                     Doubt();
                     fence.Close($"a commit failed: {broken.Message}");
@@ -287,11 +288,13 @@ sealed class PoolWorker(
                     : new PoolResult.NotIssued(fence.ClosedBecause ?? "the deadline passed"));
                 return;
             }
+            DiagnosticLog.Commits.Debug($"committing {accepted.Count} changes in epoch {fence.Epoch}: {Description(batch)}");
             journal?.Stage([.. CommitRecords.Of(draft), .. accepted.SelectMany(a => a.Request.Records)]);
             switch (await store.CommitAsync(draft, fence, Description(batch)))
             {
                 case CommitOutcome.Committed done:
                     seen?.Saw(done.Group);
+                    DiagnosticLog.Commits.Debug($"seqno {done.Group.Seqno} took {clock.GetElapsedTime(started).TotalMilliseconds:0.0} ms");
                     counters.Committed(accepted.Count, clock.GetElapsedTime(started));
                     counters.Saw(done.Group);
                     Answer(accepted, edit => new PoolResult.Done(edit, done.Group, fence.Epoch));
@@ -337,6 +340,7 @@ sealed class PoolWorker(
             }
             catch (Exception broken)
             {
+                Defects.Note(broken, "a metadata change");
                 // A change that cannot even be computed is its asker's trouble, not that of everybody in the batch.
                 edit = new EditOutcome.Refused($"the change cannot be made: {broken.Message}");
             }

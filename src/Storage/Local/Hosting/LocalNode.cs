@@ -63,7 +63,7 @@ sealed class LocalNode : INodeService
         await LookAsync();
         guests.Restore();
         ready();
-        var tending = store.TendAsync(stop);
+        var tending = store.TendAsync(stop).NoteDefects("periodic maintenance");
         while (!stop.IsCancellationRequested)
         {
             await Task.WhenAny(Task.Delay(LookInterval, clock, stop));

@@ -206,6 +206,7 @@ internal sealed class TailedVolume : IMappedVolume
             }
             catch (Exception failed)
             {
+                Defects.Note(failed, "polling held writes");
                 // Whatever it was: nobody else would end what waits.
                 Say(failed.Message);
             }
@@ -353,8 +354,9 @@ internal sealed class TailedVolume : IMappedVolume
                 await Task.Delay(_options.AskAgainAfter, _clock, _stop.Token);
             }
         }
-        catch (Exception)
+        catch (Exception failed)
         {
+            Defects.Note(failed, "an extend for held writes");
             // Whatever it was, what waits still waits and the limit still ends it; whoever answers logs its own failures.
         }
         (_poolFull, _isAsking) = (answer == GrowthAnswer.PoolFull, false);
