@@ -36,7 +36,7 @@ public static class LockspaceFormat
         await area.WriteAsync(0, first);
     }
 
-    internal static LeaderRecord Fresh(LeaseGeometry geometry, LeaseName lockspace, int ioTimeoutSeconds) => new()
+    public static LeaderRecord Fresh(LeaseGeometry geometry, LeaseName lockspace, int ioTimeoutSeconds) => new()
     {
         Kind = LeaderKind.HostId,
         Version = LeaderRecord.HostIdVersion,

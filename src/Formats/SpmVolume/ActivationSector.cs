@@ -157,4 +157,8 @@ public sealed class ActivationSector
             ? index
             : throw new ArgumentOutOfRangeException(nameof(slot), slot, $"part {Part} begins with slot {FirstSlot} and covers {_bits.Length * 4}");
     }
+
+    /// <returns>The pool that an intact sector belongs to; null if the sector is damaged.</returns>
+    public static Guid? PoolOf(ReadOnlySpan<byte> sector) =>
+        SectorSeal.ReadUuid(sector, 32) is var pool && SectorSeal.Check(sector, Magic, Version, pool) == RecordError.None ? pool : null;
 }

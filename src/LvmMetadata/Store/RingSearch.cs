@@ -40,7 +40,7 @@ internal static class RingSearch
     }
 
     /// <summary>A text begins <c>name {</c>, <c>id = "..."</c>, <c>seqno = N</c>, each on a line of its own.</summary>
-    private static bool TryRecognise(ReadOnlySpan<byte> sector, out string name, out uint seqno)
+    public static bool TryRecognise(ReadOnlySpan<byte> sector, out string name, out uint seqno)
     {
         name = "";
         seqno = 0;

@@ -17,7 +17,7 @@ static class DomainVerbs
 
     public static Command Create() => new("domain", "Storage domains")
     {
-        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"),
+        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"), StorageKinds.Command("domain repair"),
         DrainDeviceVerbs.Drain(), DrainDeviceVerbs.Remove(), Info(), SpaceVerb.Create(),
         GuardVerb.Create(), Check(), GarbageVerb.Create(), TrimVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
         DomainList.Create(), AttachVerb.Create(), DetachVerb.Create(), DrainVerb.Create(),

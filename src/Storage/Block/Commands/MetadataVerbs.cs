@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
+using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Terminal;
@@ -10,8 +11,6 @@ namespace OvirtSpm.Storage.Block.Commands;
 /// <summary><c>spm metadata …</c>: the volume group's text, straight on the LUN, as lvm2's vgck, pvck, vgcfgbackup and vgcfgrestore see it.</summary>
 static class MetadataVerbs
 {
-    const long LargestFileBytes = 64 << 20;
-
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
 
@@ -74,7 +73,8 @@ static class MetadataVerbs
         command.SetAction(async (parsed, stop) =>
         {
             DomainAddress.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
-            var kept = Read(parsed.GetValue(from)!);
+            var dump = ArchiveFiles.Read(parsed.GetValue(from)!);
+            var kept = dump.Group;
             if (!parsed.GetValue(yes))
             {
                 throw Refusal.Conflict(
@@ -82,27 +82,13 @@ static class MetadataVerbs
                     + "restored, and every later change would be lost. Use --yes to proceed.");
             }
             using var device = LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize));
+            await RepairCommand.RestoreLabelAsync(device, dump, saveIn: Path.GetDirectoryName(Path.GetFullPath(dump.Name))!);
             var group = await OfflineRestore.RunAsync(
                 device, CommandPorts.Offline(), kept, parsed.GetValue(lossy), parsed.GetValue(wait), stop);
             Console.Out.WriteLine($"restored the metadata of {group.Name} as epoch {group.Epoch}, seqno {group.Seqno}: "
                 + $"{group.LogicalVolumes.Length} volumes. Run 'spm domain check' to see whether the volumes' records match.");
         });
         return command;
-    }
-
-    static VolumeGroup Read(string path)
-    {
-        using var file = new FileStream(path, FileMode.Open, FileAccess.Read);
-        if (file.Length > LargestFileBytes)
-        {
-            throw Refusal.Invalid($"{path} is {file.Length} bytes long, too large for volume group metadata.");
-        }
-        var bytes = new byte[file.Length];
-        file.ReadExactly(bytes);
-        return BackupText.TryRead(bytes, out var group) is { } problem
-            ? throw Refusal.Invalid(
-                $"{path} does not contain volume group metadata: {problem}. Specify a file written by 'spm metadata dump' or vgcfgbackup.")
-            : group!;
     }
 
     static Option<string[]> Luns() => new("--lun", "--domain")

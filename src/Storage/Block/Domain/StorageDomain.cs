@@ -114,8 +114,8 @@ class StorageDomain : IHostIds
         }
         return read.Group ?? throw Refusal.Damaged(
             $"{lun.Path}: no volume group can be read. " +
-            $"{(read.Copies.Count == 0 ? "It has no LVM2 metadata copy" : string.Join("; ", read.Copies))}. " +
-            "'spm domain check --lun' shows every copy.");
+            $"{(read.Copies.Count == 0 ? "No LVM2 label points to a metadata copy" : string.Join("; ", read.Copies))}. " +
+            $"If it held a domain, 'spm domain repair --domain {lun.Path}' shows what can be recovered.");
     }
 
     /// <exception cref="Refusal">It is no domain, or its tags cannot be believed.</exception>
@@ -190,7 +190,7 @@ class StorageDomain : IHostIds
 
     static long OffsetOf(VolumeGroup group, LvSegment segment) => group.PhysicalVolumes[0].ExtentStartBytes + (segment.Areas[0].StartExtent * group.ExtentSizeBytes);
 
-    static (long Offset, long Length)? Place(VolumeGroup group, string name)
+    public static (long Offset, long Length)? Place(VolumeGroup group, string name)
     {
         if (group.Find(name) is not { IsLinear: true, Segments: [var only] } lv || only.Areas[0].PvIndex != 0)
         {

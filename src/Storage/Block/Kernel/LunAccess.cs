@@ -31,9 +31,12 @@ static class LunAccess
         new LunByWwid().NameOf(given) ?? LvmFolder.NamesOf(given).Stable.FirstOrDefault(Path.GetFullPath(given));
 
     /// <exception cref="Refusal">This host uses the LUN for something else.</exception>
+    public static void RefuseUsed(string path) => DeviceOpening.RefuseUsed(path);
+
+    /// <inheritdoc cref="RefuseUsed"/>
     public static DomainCreator Creator(ILun lun)
     {
-        DeviceOpening.RefuseUsed(lun.Path);
+        RefuseUsed(lun.Path);
         return new DomainCreator(lun, ThisHost.BootClock, ThisHost.Choice, Environment.MachineName);
     }
 }

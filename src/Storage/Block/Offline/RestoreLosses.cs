@@ -43,7 +43,7 @@ static class RestoreLosses
         return await LostHeaders.FindAsync([domain.Lun.Metadata], read, text, domain.Group.Uuid);
     }
 
-    static string Named(string? alias, string id) => alias is null ? id : $"'{alias}' ({id})";
+    public static string Named(string? alias, string id) => alias is null ? id : $"'{alias}' ({id})";
 
     static async Task<string?> WithoutMetadataAsync(DomainView dump, VolumeInfo volume) => dump.ImageOf(volume) is not { } image
         ? "cannot be checked from this host"

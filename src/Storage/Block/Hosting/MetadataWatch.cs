@@ -1,0 +1,100 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Storage.Block.Repair;
+
+namespace OvirtSpm.Storage.Block.Hosting;
+
+/// <summary>Archives the metadata in a node's state directory, and warns of lost labels. No commit waits for it.</summary>
+sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clock, ILogger log)
+{
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
+
+    /// <summary>Slots change without a commit, for example when a disk is renamed.</summary>
+    static readonly TimeSpan SlotInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>An archive reads every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>
+    static readonly TimeSpan IntervalPerVolume = TimeSpan.FromMilliseconds(30);
+
+    volatile WarningReply[] labelWarnings = [], archiveWarnings = [];
+    MetadataArchive? last;
+    long? archivedAt;
+
+    public IEnumerable<WarningReply> Warnings => [.. labelWarnings, .. archiveWarnings];
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            // Storage that hangs must not keep the node from stopping.
+            try
+            {
+                await PollAsync().WaitAsync(stop);
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            await Pause.ForAsync(Interval, clock, stop);
+        }
+    }
+
+    public async Task PollAsync()
+    {
+        try
+        {
+            labelWarnings = LogNew(labelWarnings, await CheckLabelsAsync());
+            var age = archivedAt is { } then ? clock.GetElapsedTime(then) : SlotInterval;
+            if (age >= IntervalPerVolume * (last?.Slots.Count ?? 0)
+                && await domain.ReadMetadataAsync() is { Group: { } group, Problem: null } && group.Uuid == domain.Group.Uuid
+                && (group.Version != last?.Group.Version || age >= SlotInterval))
+            {
+                archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.ReadAsync(domain, group)));
+                archivedAt = clock.GetTimestamp();
+            }
+        }
+        catch (Exception failed) when (failed is IOException or ObjectDisposedException)
+        {
+            // The lease renewals report failed storage, and a drained device may have been closed meanwhile.
+        }
+    }
+
+    async Task<WarningReply[]> CheckLabelsAsync()
+    {
+        List<WarningReply> warnings = [];
+        foreach (var pv in domain.Latest.PhysicalVolumes)
+        {
+            if ((pv.Index == 0 ? domain.Lun.Metadata : domain.Lun.Others.Metadata(pv.Uuid)) is { } device
+                && (await NewPhysicalVolume.ReadLabelAsync(device))?.PvUuid != pv.Uuid)
+            {
+                warnings.Add(new(WarningReply.Bad, $"the LVM label of {device.Name} has been erased or overwritten: a node that restarts "
+                    + $"cannot open the device. Run 'spm domain repair --domain {domain.Path}"
+                    + $"{(pv.Index == 0 ? "" : $" --device {device.Name}")}'"));
+            }
+        }
+        return [.. warnings];
+    }
+
+    WarningReply[] Archive(DomainView view)
+    {
+        try
+        {
+            last ??= ArchiveFiles.Search(directory, text => log.Warn(text)).FirstOrDefault(found => found.Group.Uuid == view.Group.Uuid);
+            var archive = MetadataArchive.Of(view, last);
+            if (archive.Group.Version != last?.Group.Version || !archive.Slots.SequenceEqual(last.Slots))
+            {
+                ArchiveFiles.Write(directory, view.Group, archive.Format());
+            }
+            last = archive;
+            return [];
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            return [new(WarningReply.Care, $"the metadata cannot be archived in {directory}: {failed.Message}")];
+        }
+    }
+
+    WarningReply[] LogNew(WarningReply[] previous, WarningReply[] current)
+    {
+        Array.ForEach(current.Length > previous.Length ? current : [], warning => log.Warn(warning.Text));
+        return current;
+    }
+}
