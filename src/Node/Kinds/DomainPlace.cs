@@ -1,3 +1,4 @@
+using OvirtSpm.Node.Offline;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Node.Kinds;
@@ -25,6 +26,9 @@ abstract class DomainPlace
 
     /// <summary>For imports and exports without a node.</summary>
     public abstract IFileTransfer OpenTransfer(bool wait);
+
+    /// <summary>Exports a disk without writing to the domain.</summary>
+    public abstract Task ExportAsync(RescueExport export, CancellationToken stop);
 
     /// <summary>Activates a volume without a node, which only local storage can do.</summary>
     public virtual Task<ActivateVolumeReply> ActivateAsync(string volume, bool readOnly, CancellationToken stop) =>

@@ -66,8 +66,12 @@ static class TransferVerbs
             Description = "on local storage: export only the differences from this earlier state of the disk (its template, or a volume "
                 + "created from it); creates a qcow2",
         };
+        var readOnly = new Option<bool>("--read-only")
+        {
+            Description = "with --domain: write nothing to the domain, which may be a snapshot of a LUN or share, or belong to oVirt",
+        };
         var command = new Command("export", "Export the content of a volume to a new file on this host.")
-            { reference, file, format, since, force, lun, url, sectorSize, wait, json };
+            { reference, file, format, since, force, readOnly, lun, url, sectorSize, wait, json };
         command.SetAction(async (parsed, stop) =>
         {
             var (volume, kind) = (parsed.GetValue(reference)!, Declared(parsed.GetValue(format)!));
@@ -77,11 +81,16 @@ static class TransferVerbs
                 throw Refusal.Invalid("only a qcow2 can have a backing file: use --format qcow2 with --since.");
             }
             using var target = ExportTarget.At(parsed.GetValue(file)!, parsed.GetValue(force));
-            await using (var pool = Open(parsed))
+            var place = !parsed.GetValue(readOnly) ? null
+                : former is null && parsed.GetValue(lun) is { } path ? StorageKinds.Find(path, parsed.GetValue(sectorSize))
+                : throw Refusal.Invalid("--read-only needs --domain, and cannot be combined with --since.");
+            await using (var pool = place is null ? Open(parsed) : null)
             {
                 await TerminalProgress.RunAsync("exporting", parsed.GetValue(json), async progress =>
                 {
-                    await (former is null ? pool.ExportAsync(volume, target.Path, kind, progress, stop) : pool.ExportSinceAsync(volume, former, target.Path, progress, stop));
+                    await (pool is null ? place!.ExportAsync(new RescueExport(volume, target.Path, kind, progress), stop)
+                        : former is null ? pool.ExportAsync(volume, target.Path, kind, progress, stop)
+                        : pool.ExportSinceAsync(volume, former, target.Path, progress, stop));
                     return true;
                 });
             }

@@ -63,7 +63,8 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
         && (host.HasGateway && host.Find(given) is { } domain && IsAt(domain, given) || !Path.Exists(given));
 
     static bool IsOffline(TypedCommand command) =>
-        !command.Takes("--url") || command.Has("--io-timeout") || command.Has("--watchdog-timeout");
+        !command.Takes("--url") || command.Has("--io-timeout") || command.Has("--watchdog-timeout")
+        || command.Name == "volume export" && command.Has("--read-only");
 
     /// <summary>A change of a domain that is given by its location goes to its node, which would otherwise refuse it.</summary>
     static HostDomain? ServedBy(TypedCommand command, HostDomains host) =>

@@ -116,7 +116,9 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             .Where(host => membership.Keeper?.Hosts.Find(host)?.State is null or HostState.Live or HostState.Unknown or HostState.Unreadable),
     ];
 
-    public override ImageLayer Layer(VolumeInfo volume)
+    public override ImageLayer Layer(VolumeInfo volume) => LayerOf(volume);
+
+    public static ImageLayer LayerOf(VolumeInfo volume)
     {
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.

@@ -4,7 +4,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>A domain that we may lead and serve: version 5, with the volume <c>spm</c> in it.</summary>
 /// <remarks>R23: special volumes never move while anybody uses them; <see cref="StorageDomain.MovedSince"/> notices when they did.</remarks>
-sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
+sealed class PoolDomain : StorageDomain, IControlArea
 {
     volatile VolumeGroupRead? lastRead;
     VolumeGroupRead? lastLook;
@@ -37,11 +37,7 @@ sealed class PoolDomain : StorageDomain, IControlArea, IExtentSpace
     /// <summary>Where the volume <c>spm</c> begins on the LUN.</summary>
     public long SpmOffset { get; }
 
-    public int SectorSize => Lun.SectorSize;
-
     public JournalPlace Journal => new(Lun.Metadata, SpmOffset, new JournalGeometry(Layout.Journal, SectorSize), Superblock.Pool);
-
-    public VolumeSegment Segment(string volume, SegmentReply segment) => Devices.Segment(volume, segment);
 
     public ILeaseArea Aside(Region part) => Lun.Aside(SpmOffset + part.OffsetBytes, part.SizeBytes);
 

@@ -8,7 +8,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// Special volumes are reached at their mapped offsets on the physical volume with direct I/O; no device-mapper is needed to
 /// hold a lease or to commit. What may also be led and served is a <see cref="PoolDomain"/>.
 /// </remarks>
-class StorageDomain : IHostIds
+class StorageDomain : IHostIds, IExtentSpace
 {
     readonly Dictionary<string, (long Offset, long Length)> places;
 
@@ -64,6 +64,10 @@ class StorageDomain : IHostIds
     public long SpmLeaseOffset => DomainLimits.SpmLeaseSlot * DomainLimits.AlignmentBytes;
 
     public LeaseTiming Timing => TimingOf(Tags);
+
+    public int SectorSize => Lun.SectorSize;
+
+    public VolumeSegment Segment(string volume, SegmentReply segment) => Devices.Segment(volume, segment);
 
     protected static LeaseTiming TimingOf(PoolTags tags) => new(TimeSpan.FromSeconds(tags.IoTimeoutSeconds), TimeSpan.FromSeconds(tags.WatchdogTimeoutSeconds));
 

@@ -41,6 +41,12 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
         return await new DomainImages(view, await LunReader.UsersAsync(view.Domain)).EndsAsync(volume);
     }
 
+    public override async Task ExportAsync(RescueExport export, CancellationToken stop)
+    {
+        using var lun = Open(readOnly: true);
+        await export.RunAsync(() => LunDisk.ReadAsync(lun, export.Volume, stop), CommandPorts.Offline(), stop);
+    }
+
     public override async Task<IReadOnlyList<Finding>> CheckHostAsync()
     {
         using var lun = Open(readOnly: true);

@@ -20,8 +20,15 @@ sealed class OfflineTransfer(ILun lun, OfflinePorts ports, bool wait) : IFileTra
     public async Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
     {
         var volume = (await reader.ViewAsync()).Find(reference);
-        await using var pool = await OpenAsync(stop);
-        await pool.Pool.ExportVolumeAsync(volume.Name, path, format, progress, stop);
+        try
+        {
+            await using var pool = await OpenAsync(stop);
+            await pool.Pool.ExportVolumeAsync(volume.Name, path, format, progress, stop);
+        }
+        catch (Refusal refusal) when (refusal is { Code: RefusalCode.Conflict, Reason: null } && volume.IsUsable)
+        {
+            throw Refusal.Conflict($"{refusal.Message} If this LUN is a snapshot or belongs to oVirt, add --read-only instead.");
+        }
     }
 
     public ValueTask DisposeAsync()

@@ -19,6 +19,26 @@ sealed class DirectoryPlace(string path) : SharedPlace
     public override async Task<IControlArea> OpenControlAreaAsync(bool readOnly) =>
         await OrCloseAsync(Open(), share => FileDomain.OpenAsync(share, readOnly));
 
+    public override async Task ExportAsync(RescueExport export, CancellationToken stop)
+    {
+        using var share = Open();
+        var storage = await FileStorage.OpenAsync(share);
+        await export.RunAsync(async () =>
+        {
+            var volumes = await storage.VolumesAsync();
+            var chain = await RescueExport.ChainAsync(volumes.Find(export.Volume), volumes.All,
+                layer => ShareCheck.TruncationAsync(storage, volumes.File(layer.Uuid)!));
+            await ForeignOverlay.RefuseAsync(storage, volumes.File(chain[0].Uuid)!);
+            string PathOf(string volume) => volumes.File(Guid.Parse(volume))!.Path;
+            var stamps = chain.Select(layer => $"{StoredDisk.StampOf(layer)} {ModificationTime(PathOf(layer.Name)):O}");
+            var space = new FileSpace(share, storage.Description.BlockSize, PathOf);
+            return new StoredDisk(space, [.. chain.Select(FileWork.LayerOf)], string.Join('\n', stamps))
+            {
+                ActiveOn = (await FileView.UsersAsync(share, null))(chain[0]),
+            };
+        }, CommandPorts.Offline(), stop);
+    }
+
     public override async Task<IReadOnlyList<Finding>> CheckHostAsync()
     {
         using var domain = await OpenControlAreaAsync(readOnly: true);
@@ -122,6 +142,13 @@ sealed class DirectoryPlace(string path) : SharedPlace
     }
 
     LinuxShare Open() => new(path);
+
+    /// <summary>Opens the file, which makes an NFS client fetch its current attributes.</summary>
+    DateTime ModificationTime(string file)
+    {
+        using var handle = File.OpenHandle(System.IO.Path.Combine(path, file), share: FileShare.ReadWrite);
+        return File.GetLastWriteTimeUtc(handle);
+    }
 
     async Task ShowAdoptionAsync(FileStorage storage, bool asJson)
     {

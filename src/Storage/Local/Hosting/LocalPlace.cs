@@ -58,6 +58,34 @@ abstract class LocalPlace : DomainPlace
         }
     }
 
+    public override async Task ExportAsync(RescueExport export, CancellationToken stop)
+    {
+        await using var store = await ReadAsync();
+        var volume = LocalDescription.Find(export.Volume, await store.ListAsync(), store.Uuid);
+        var (path, disks) = (store.PathOf(volume), new DiskSpace(new LocalFiles()));
+        if (volume.Problem is not null || !File.Exists(path))
+        {
+            throw Refusal.Conflict($"'{export.Volume}' cannot be exported with --read-only: "
+                + $"{volume.Problem ?? $"there is no disk at {path}, and activating one writes to the domain"}.");
+        }
+        await RequireUnusedAsync();
+        using (var open = disks.Open(volume.Name, path, readOnly: true, volume.Notes.SizeBytes))
+        {
+            await export.RunAsync(
+                () => Task.FromResult(new StoredDisk(disks, [open.Layer], $"{File.GetLastWriteTimeUtc(path):O}")), CommandPorts.Offline(),
+                stop);
+        }
+        await RequireUnusedAsync();
+
+        async Task RequireUnusedAsync()
+        {
+            if (await store.FindUserAsync(volume) is not null)
+            {
+                throw export.Changed();
+            }
+        }
+    }
+
     public override async Task<IReadOnlyList<Finding>> CheckHostAsync()
     {
         await using var store = await ReadAsync();

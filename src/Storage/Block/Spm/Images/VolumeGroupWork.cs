@@ -60,9 +60,10 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
         volume.Tags.Slot is { } slot
             ? [.. (await maps.ReadAllAsync()).UsersOf(slot).Select(user => user.Host)] : [];
 
-    public override ImageLayer Layer(VolumeInfo volume)
+    public override ImageLayer Layer(VolumeInfo volume) => LayerOf(term.Volumes.Group, volume);
+
+    public static ImageLayer LayerOf(VolumeGroup group, VolumeInfo volume)
     {
-        var group = term.Volumes.Group;
         var lv = group.Find(volume.Name) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted in the meantime.");
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot.");
         return new ImageLayer(

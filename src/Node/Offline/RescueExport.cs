@@ -1,0 +1,59 @@
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.VolumeOps.Devices;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Node.Offline;
+
+/// <summary>A disk as it is stored at one moment.</summary>
+/// <param name="Stamp">Differs from that of an earlier reading if the disk has changed since.</param>
+sealed record StoredDisk(IExtentSpace Space, IReadOnlyList<ImageLayer> Chain, string Stamp)
+{
+    /// <summary>The hosts on which the disk is recorded as active.</summary>
+    public IReadOnlyList<string> ActiveOn { get; init; } = [];
+
+    /// <summary>The fields of a slot that a merge or resize changes.</summary>
+    public static string StampOf(VolumeInfo volume) => $"{volume.Name} {volume.Slot?.Generation} {volume.Slot?.CapacityBytes}";
+}
+
+/// <summary>
+/// Exports a disk without a lease or lock, and so without writing to its domain, which may be a clone or belong to oVirt.
+/// </summary>
+/// <remarks>Nothing keeps a guest from writing meanwhile. The export therefore fails if the disk has changed by its end.</remarks>
+sealed record RescueExport(string Volume, string File, DiskFormat Format, IProgress<double> Progress)
+{
+    /// <summary>A volume and its parents.</summary>
+    /// <param name="truncation">Tells why the image of a volume is incomplete; null if it is complete.</param>
+    public static async Task<IReadOnlyList<VolumeInfo>> ChainAsync(
+        VolumeInfo top, IReadOnlyList<VolumeInfo> all, Func<VolumeInfo, Task<string?>> truncation)
+    {
+        var chain = GuestDisk.Chain(top, all);
+        foreach (var layer in chain)
+        {
+            if (await truncation(GuestDisk.Usable(layer, readOnly: true, all)) is { } fault)
+            {
+                throw Refusal.Damaged($"volume {layer.Name} cannot be exported: {fault}.");
+            }
+        }
+        return chain;
+    }
+
+    public async Task RunAsync(Func<Task<StoredDisk>> read, OfflinePorts ports, CancellationToken stop)
+    {
+        var disk = await read();
+        await ports.Imager(disk.Space).Transfer.ExportAsync(disk.Chain, File, Format, Progress, stop);
+        if ((await read()).Stamp != disk.Stamp)
+        {
+            throw Changed();
+        }
+        if (disk.ActiveOn is not [])
+        {
+            ports.Say($"warning: '{Volume}' is marked as active on {string.Join(", ", disk.ActiveOn)}, so the export is crash-consistent: "
+                + "it lacks what the guest had not flushed");
+        }
+    }
+
+    public Refusal Changed() => Refusal.Conflict(
+        $"'{Volume}' was not exported, because it is in use or changed while it was being read. "
+        + "Stop its guest, or use 'spm volume backup'.");
+}
