@@ -36,6 +36,11 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
         {
             return await invoke(ServedBy(command, host) is { } running ? command.At(new(running.Name, running.Url, running)) : command);
         }
+        if (isName && given!.Contains('/') && host.Find(given) is null)
+        {
+            throw Refusal.NotFound($"'spm {command.Name}' works through a node, so --domain takes the name of an attached domain, not the "
+                + $"location {given}. To recover a disk from a snapshot of a domain, use 'spm volume export --read-only'.");
+        }
         if (await DiscoverAsync(command, host, isNamed: isName || IsName(target, host)) is not { } route
             || isName && !host.HasGateway && route.All is [{ Local: not null }] && route.Find(given!) is null)
         {

@@ -8,6 +8,9 @@ interface IDeviceFinder
     /// <exception cref="IOException">A device failed.</exception>
     Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint);
 
+    /// <summary>Whether the first device was opened from a clone, while this host also sees the original at its recorded path.</summary>
+    Task<bool> IsCloneAsync(PhysicalVolume recorded) => Task.FromResult(false);
+
     /// <exception cref="Refusal">It cannot be used, or was not given.</exception>
     ILun Open(string path);
 

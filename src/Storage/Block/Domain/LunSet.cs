@@ -95,7 +95,16 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
         }
     }
 
-    public Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint) => finder.FindAsync(pv, hint);
+    public async Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint)
+    {
+        if (newest?.PhysicalVolumes[0] is not { } recorded || !await finder.IsCloneAsync(recorded))
+        {
+            return await finder.FindAsync(pv, hint);
+        }
+        // R50: the recorded paths lead to the devices of the original pool.
+        var (device, problem) = await finder.FindAsync(pv, "");
+        return (device, $"{Path} is a clone of {recorded.DeviceHint}, so list the clones of the other devices in SPM_DEVICES; {problem}");
+    }
 
     public void Leave(LvmUuid pv)
     {
@@ -125,7 +134,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
             if (looking.IsCompleted)
             {
                 lookingSince = clock.GetTimestamp();
-                looking = LookForAllAsync([.. Wanted(group)], group.ExtentSizeBytes);
+                looking = LookForAllAsync([.. Wanted(group)], group);
             }
             (current, left) = (looking, LookLimit - clock.GetElapsedTime(lookingSince));
         }
@@ -213,13 +222,13 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     IEnumerable<PhysicalVolume> Wanted(VolumeGroup group) => group.PhysicalVolumes.Skip(1).Where(pv =>
         !others.ContainsKey(pv.Uuid) && (!missing.TryGetValue(pv.Uuid, out var look) || clock.GetElapsedTime(look.At) >= LookInterval));
 
-    async Task LookForAllAsync(PhysicalVolume[] wanted, long extentBytes)
+    async Task LookForAllAsync(PhysicalVolume[] wanted, VolumeGroup group)
     {
         // Whoever asked holds the lock.
         await Task.Yield();
         foreach (var pv in wanted)
         {
-            var problem = await LookForAsync(pv, extentBytes);
+            var problem = await LookForAsync(pv, group);
             if (problem is not null)
             {
                 missing[pv.Uuid] = (problem, clock.GetTimestamp());
@@ -228,17 +237,17 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     }
 
     /// <returns>Why it is not one of ours now; null when it is.</returns>
-    async Task<string?> LookForAsync(PhysicalVolume pv, long extentBytes)
+    async Task<string?> LookForAsync(PhysicalVolume pv, VolumeGroup group)
     {
         ILun? device = null;
         try
         {
-            (device, var problem) = await finder.FindAsync(pv.Uuid, pv.DeviceHint);
+            (device, var problem) = await FindAsync(pv.Uuid, pv.DeviceHint);
             if (device is null)
             {
                 return problem;
             }
-            var end = pv.ExtentStartBytes + pv.ExtentCount * extentBytes;
+            var end = group.EndOf(pv);
             if (device.SectorSize != SectorSize || device.SizeBytes < end)
             {
                 problem = device.SectorSize != SectorSize

@@ -54,6 +54,14 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         return (found, problem);
     }
 
+    public async Task<bool> IsCloneAsync(PhysicalVolume recorded)
+    {
+        var hint = recorded.DeviceHint;
+        var isAnotherDevice = File.Exists(hint) && !IsSame(first, hint) && new DeviceStack().Overlap(hint, first) is null;
+        using var original = isAnotherDevice ? await OpenIfAsync(hint, recorded.Uuid) : null;
+        return original is not null;
+    }
+
     public ILun Open(string path)
     {
         var wanted = Path.GetFullPath(new LunByWwid().PathOf(path));
