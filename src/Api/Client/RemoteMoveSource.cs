@@ -44,7 +44,9 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
                 ? domain
                 : throw Refusal.Unavailable($"{url} reports the domain '{status.Domain}', which is not a UUID: is that a node?");
             // Whoever is asked first may be gone when it counts.
-            source.nodes = [url, .. (await source.At(url).HostsAsync()).Select(host => host.Url).OfType<string>().Where(other => other.Length > 0 && other != url)];
+            source.nodes = [url, .. (await source.At(url).HostsAsync())
+                .Where(host => host.State is not ("dead" or "fail")).Select(host => host.Url)
+                .OfType<string>().Where(other => other.Length > 0 && other != url)];
             return source;
         }
         catch

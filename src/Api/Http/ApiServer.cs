@@ -108,9 +108,9 @@ static class ApiServer
 
     static void MapReading(WebApplication app, INodeService node)
     {
-        app.MapGet("/v1/status", Role.Viewer, (HttpRequest http) =>
+        app.MapGet("/v1/status", Role.Viewer, async (HttpRequest http) =>
         {
-            var status = node.Status();
+            var status = await node.ReadStatusAsync();
             return status with { PassesOn = status.LeaderUrl is { Length: > 0 } leader && ForwarderOf(leader, http) is not null };
         });
         app.MapGet("/v1/hosts", Role.Viewer, node.HostsAsync);

@@ -28,6 +28,11 @@ interface INodeService : IStoragePool
 
     StatusReply Status();
 
+    /// <summary>
+    /// The status for a client. Just after the node's start, this waits briefly until the SPM's address is verified (R50).
+    /// </summary>
+    Task<StatusReply> ReadStatusAsync() => Task.FromResult(Status());
+
     Task<IReadOnlyList<HostReply>> HostsAsync();
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>

@@ -234,6 +234,10 @@ sealed class Membership(
     public bool IsForgotten(HostView host) => host.State == HostState.Free && host.Id <= known.Length
         && HostRemoval.IsErased(host.Name, known[host.Id - 1]);
 
+    /// <summary>R50: whether that host has joined or renewed on this storage since this process first read the host ids.</summary>
+    public bool HasSeenWrite(HostRecord host) =>
+        Keeper?.Hosts is { } table && (table.HasChanged(host.Host) || table.Find(host.Host)?.Generation < host.Generation);
+
     public void UnlockOther(int hostId) => ground.UnlockHostId(hostId);
 
     /// <summary>Gives R7's lock back, for one that did not join after all.</summary>

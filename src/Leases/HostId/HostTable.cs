@@ -70,6 +70,9 @@ public sealed class HostTable
             seen.LastChange, seen.ProvenUnchanged, ioTimeout, record?.Timestamp ?? 0);
     }
 
+    /// <summary>Whether a host id's sector has changed since this process first read it.</summary>
+    public bool HasChanged(int hostId) => Sighting(hostId) is { NeverSeenToChange: false };
+
     internal HostSighting? Sighting(int hostId) =>
         hostId >= 1 && hostId < sightings.Length ? Volatile.Read(ref sightings[hostId]) : null;
 

@@ -57,6 +57,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public LeaderState Leader => leader;
 
+    /// <summary>Null in the simulation, which has no clones.</summary>
+    public CloneGuard? Clones { get; init; }
+
     /// <summary>Null where there is no address.</summary>
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
@@ -255,7 +258,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             History = History,
             Network = Network,
         };
-        leader.Join(role, PoolOf);
+        leader.Join(role, PoolOf, Clones);
         using var serving = new CancellationTokenSource();
         var clearing = TendAsync(serving.Token).NoteDefects("periodic maintenance");
         await role.RunAsync(lost, stop);

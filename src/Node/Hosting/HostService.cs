@@ -50,7 +50,7 @@ sealed class HostService(HostNode node) : IHostService
             return null;
         }
         return found is { Record: { Url.Length: > 0 } record, State: HostState.Live or HostState.Unknown }
-            ? record.Url
+            ? await VerifiedUrlAsync(record)
             : throw Refusal.Unavailable($"{found} does not respond ({found.State.ToString().ToLowerInvariant()}), "
                 + "and only a host itself can store preferences in its record. Try again when it is running.");
     }
@@ -103,6 +103,12 @@ sealed class HostService(HostNode node) : IHostService
         {
             return $"still SPM until another host can take over: {refusal.Message}";
         }
+    }
+
+    async Task<string> VerifiedUrlAsync(HostRecord host)
+    {
+        await (node.Clones?.WhenCheckedAsync(host, CloneGuard.QueryTimeout) ?? Task.CompletedTask);
+        return node.Clones?.Objection(host) is { } objection ? throw Refusal.Unavailable(objection.Message) : host.Url;
     }
 
     async Task<LeaderView?> NextAsync(SpmRole role, ulong epoch)

@@ -9,7 +9,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
 {
     HostIdentity Self => membership.Identity;
 
-    public LeaderRoute Route(SpmRole? role)
+    public LeaderRoute Route(SpmRole? role, CloneGuard? clones = null)
     {
         if (role is null)
         {
@@ -40,8 +40,10 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         {
             null => new LeaderRoute.Nobody($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
             { Url: "" } => new LeaderRoute.Nobody($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
-            _ when address?.IsAnsweredHere(record.Url) != true =>
-                new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
+            _ when address?.IsAnsweredHere(record.Url) != true => clones?.Objection(record) is { } objection
+                ? new LeaderRoute.Nobody(
+                    objection.Silence is { } why ? SilenceOf(seen, record).Describe(why) : objection.Message, Soon: true)
+                : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
             // A node that was started here again under another host id has its former life's address.
             _ when IsThisMachine(record) => new LeaderRoute.Nobody(
                 $"the SPM was {KnownHost.Call(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),

@@ -22,10 +22,10 @@ sealed class LeaderState(Membership membership, TimeProvider clock, NodeAddress?
     public ILeadingPool? Pool => joined is { Role.Term: { } term } now && term.Fence.MayWrite() ? now.PoolOf(term) : null;
 
     /// <summary>Called each time the node acquires its host id.</summary>
-    public void Join(SpmRole role, Func<ITerm, ILeadingPool> poolOf) => joined = new Joined(role, poolOf);
+    public void Join(SpmRole role, Func<ITerm, ILeadingPool> poolOf, CloneGuard? clones) => joined = new Joined(role, poolOf, clones);
 
     /// <summary>Locates the SPM from the last poll of the lease and from the host records.</summary>
-    public LeaderRoute Route() => Pool is { } here ? new LeaderRoute.Here(here) : Search.Route(Role);
+    public LeaderRoute Route() => Pool is { } here ? new LeaderRoute.Here(here) : Search.Route(Role, joined?.Clones);
 
     /// <summary>Waits briefly for a handover to complete, so that a request goes to the next SPM instead of being refused.</summary>
     public async Task<LeaderRoute> RouteAfterHandOverAsync()
@@ -33,6 +33,7 @@ sealed class LeaderState(Membership membership, TimeProvider clock, NodeAddress?
         var started = clock.GetTimestamp();
         while (true)
         {
+            await WhenSpmCheckedAsync(CloneGuard.QueryTimeout);
             var nextPoll = Role?.NextLook;
             var route = Route();
             var left = HandOverTimeout - clock.GetElapsedTime(started);
@@ -44,5 +45,11 @@ sealed class LeaderState(Membership membership, TimeProvider clock, NodeAddress?
         }
     }
 
-    sealed record Joined(SpmRole Role, Func<ITerm, ILeadingPool> PoolOf);
+    /// <inheritdoc cref="CloneGuard.WhenCheckedAsync"/>
+    public Task WhenSpmCheckedAsync(TimeSpan limit) =>
+        joined is { Clones: { } clones, Role.Leader: { IsFree: false } lease }
+        && membership.RecordOf(lease.OwnerId, lease.Generation) is { } spm
+            ? clones.WhenCheckedAsync(spm, limit) : Task.CompletedTask;
+
+    sealed record Joined(SpmRole Role, Func<ITerm, ILeadingPool> PoolOf, CloneGuard? Clones);
 }

@@ -68,12 +68,14 @@ sealed class NodeService : INodeService
         var record = seen is { OwnerId: > 0 } ? node.Membership.RecordOf(seen.OwnerId, seen.Generation) : null;
         var (term, silence) = (node.SpmRole?.Term, node.Leader.Search.SilenceOf(seen));
         var margin = node.Membership.Keeper?.Deadline.Margin.TotalSeconds ?? double.NegativeInfinity;
+        // R50: clients send transfers straight to this address.
+        var spmUrl = record is not null && node.Clones?.Objection(record) is null ? record.Url : null;
         var space = node.Pool?.Space();
         var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Attachments.Warnings ?? []);
         return new StatusReply(
             Ground.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name, node.Role.ToString().ToLowerInvariant(),
             node.Membership.Keeper?.Generation, term?.Fence.Epoch, Math.Round(Math.Max(margin, 0), 3),
-            seen is { IsFree: false, OwnerId: > 0 } ? seen.OwnerId : null, record?.Name, record?.Url,
+            seen is { IsFree: false, OwnerId: > 0 } ? seen.OwnerId : null, record?.Name, spmUrl,
             term?.Seqno, space?.FreeBytes,
             Ground.Timing.IoTimeout.TotalSeconds, Ground.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name, Ground.Timing.FailoverBound.TotalSeconds,
             node.Counters.Commits, node.Counters.Requests, node.Counters.StaleWrites,
@@ -82,6 +84,12 @@ sealed class NodeService : INodeService
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
             Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath, DeposedHostId: term?.Fence.Deposed);
+    }
+
+    public async Task<StatusReply> ReadStatusAsync()
+    {
+        await node.Leader.WhenSpmCheckedAsync(limit: TimeSpan.FromSeconds(3));
+        return Status();
     }
 
     public async Task<IReadOnlyList<HostReply>> HostsAsync()

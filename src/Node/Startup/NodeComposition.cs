@@ -48,10 +48,12 @@ static class NodeComposition
         var sleepGate = new SleepGate();
         var sleepWatch = Sleep(options, ground, sleepGate, log);
         var authority = KeepAuthority(common, leader, address);
+        var hosts = new MemberClients(CloneGuard.QueryTimeout, peers.Members, options.InsecureListen);
         var node = new HostNode(membership, leader, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
             Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history,
             Openings = [.. Openings(options)],
+            Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, People = authority,
         };
         metrics.Readings = () => Read(node);
