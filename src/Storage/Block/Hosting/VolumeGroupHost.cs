@@ -23,6 +23,8 @@ sealed class VolumeGroupHost(
     /// <summary>Null where nobody looks after the paths to the storage.</summary>
     public PathWatch? Paths { get; init; }
 
+    public MetadataWatch? Metadata { get; init; }
+
     /// <summary>Null where no host can be fenced.</summary>
     public IHostFence? Power { get; init; }
 
@@ -58,6 +60,7 @@ sealed class VolumeGroupHost(
             WarningReply.Care, $"volume {one.Volume} ran out of space, and its guest is not watched, so it may be paused. After "
                 + "'spm guest watch', it resumes as soon as there is space. If it has exited, deactivate the volume")),
         .. Paths?.Warnings ?? [],
+        .. Metadata?.Warnings ?? [],
         .. activator.Exporter.Mapped?.Warnings ?? [],
     ];
 

@@ -67,18 +67,20 @@ static class VolumeGroupParts
         var activator = new VolumeActivator(domain, membership, maps, active, exporter, ThisHost.BootClock, log);
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
+        var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log);
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
         var volumes = new VolumeGroupHost(
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
             Counters(node, domain, space), log)
         {
             Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members), Claims = new(fences.TryAsync),
-            AskHost = (url, request) => viewers.At(url).AskAsync(request),
+            Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
             Resolve = new AliasLookup(domain, node.Leader, new(AliasLookup.Limit, node.Peers.Members, options.InsecureListen)).ResolveAsync,
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {
-            Space = space, Background = [new("path monitoring", paths.RunAsync)], WarmUpCommit = CommitWarmup.RunAsync,
+            Space = space, Background = [new("path monitoring", paths.RunAsync), new("metadata archive", metadata.RunAsync)],
+            WarmUpCommit = CommitWarmup.RunAsync,
             DataPath = way.Describe(),
             Guard = () => GuardHolds(options, domain, activator, log),
         };
