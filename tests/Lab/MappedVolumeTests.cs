@@ -45,6 +45,7 @@ public class MappedVolumeTests(ITestOutputHelper output)
         await host.DoAsync($"lvchange -an {lv}");
         await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
         Assert.Empty((await node.StatusAsync())!.Active);
+        await RepairHeaderAsync(host, lv);
         await host.DoAsync($"lvchange -ay {lv}");
         await node.DoAsync("POST", $"/v1/volumes/{volume}/activate");
         Assert.Equal(ours, await MapAsync(host));
@@ -119,4 +120,17 @@ public class MappedVolumeTests(ITestOutputHelper output)
 
     private static async Task<string> LvsAsync(LabHost host, string lv) =>
         (await host.DoAsync($"lvs --noheadings --separator '|' -o lv_active,lv_device_open {lv}")).Trim();
+
+    /// <summary>The manual's procedure needs device-mapper.</summary>
+    private static async Task RepairHeaderAsync(LabHost host, string lv)
+    {
+        var procedure = RepairManual.Commands(
+            "Repair an image header", ("GROUP", lv.Split('/')[0]), ("VOLUME", lv.Split('/')[1]), ("SIZE", "1G"));
+        await host.DoAsync(string.Join(" && ",
+        [
+            "cd /tmp", $"lvchange -ay {lv}", $"qemu-io -f qcow2 -c 'write -P 7 1M 64k' /dev/{lv}",
+            $"dd if=/dev/urandom of=/dev/{lv} bs=4k count=1 conv=fsync",
+            .. procedure[..^1], $"qemu-io -f qcow2 -c 'read -P 7 1M 64k' /dev/{lv}", procedure[^1],
+        ]));
+    }
 }
