@@ -24,5 +24,11 @@ public sealed class AllowedPathsTests
         var refusal = Assert.Throws<Refusal>(() => paths.Link(share.At($"images/{OvirtShare.Image}/{OvirtShare.Volume}"), Path.Combine(above, "stolen")));
         Assert.Contains("belongs to the storage domain", refusal.Message, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(above, "stolen")));
+
+        // A repeated adoption removes the file's old name, which must not be the volume's.
+        var volume = $"images/{OvirtShare.Image}/{OvirtShare.Volume}";
+        using var files = new LinuxShare(share.Path, list);
+        await Assert.ThrowsAsync<Refusal>(() => files.ForgetAsync($"{share.Path}//{volume}", volume));
+        Assert.True(File.Exists(share.At(volume)));
     }
 }

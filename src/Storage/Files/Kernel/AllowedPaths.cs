@@ -11,7 +11,13 @@ internal sealed unsafe class AllowedPaths(string list)
     /// <summary>Gives a regular file below one of them another name. No link on the way is followed, so that nobody leads it elsewhere meanwhile.</summary>
     /// <returns>0, or the kernel's error.</returns>
     /// <exception cref="Refusal">It may not be taken.</exception>
-    public int Link(string file, string name)
+    public int Link(string file, string name) => WithAllowed(file, opened =>
+        Libc.linkat(Libc.AT_FDCWD, opened, Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError());
+
+    /// <exception cref="Refusal">The file is outside the allowed directories, or belongs to a domain.</exception>
+    public void Require(string file) => WithAllowed(file, _ => 0);
+
+    int WithAllowed(string file, Func<string, int> use)
     {
         if (!Path.IsPathRooted(file) || file.Split('/').Any(part => part is ".." or "."))
         {
@@ -42,7 +48,7 @@ internal sealed unsafe class AllowedPaths(string list)
                 throw Refusal.Conflict($"cannot adopt {file}: it belongs to the storage domain in {domain}, which would lose it. "
                     + "Use 'spm volume create --from' to copy a volume.");
             }
-            return Libc.linkat(Libc.AT_FDCWD, $"/proc/self/fd/{opened}", Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError();
+            return use($"/proc/self/fd/{opened}");
         }
         finally
         {

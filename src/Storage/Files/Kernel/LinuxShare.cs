@@ -163,8 +163,10 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     public Task ForgetAsync(string outside, string taken) => ChangeAsync(outside,
         $"the volume was created, but the file's old name {outside} was not removed; remove it manually", () =>
     {
-        if (StatusOf(outside) is { } old && StatusOf(At(taken)) is { } now && old.Inode == now.Inode && outside != At(taken))
+        if (StatusOf(outside) is { } old && StatusOf(At(taken)) is { } now && IsSameFile(old, now))
         {
+            // The path may be another spelling of the volume's own.
+            new AllowedPaths(allowed).Require(outside);
             System.IO.File.Delete(outside);
             Flush(System.IO.Path.GetDirectoryName(outside)!);
         }
@@ -314,6 +316,9 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     }
 
     /// <returns>Null when nothing is there.</returns>
+    static bool IsSameFile(FileStatus one, FileStatus other) =>
+        (one.FileSystemMajor, one.FileSystemMinor, one.Inode) == (other.FileSystemMajor, other.FileSystemMinor, other.Inode);
+
     static FileStatus? StatusOf(string path)
     {
         FileStatus status;
