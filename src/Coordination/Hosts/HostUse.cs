@@ -35,6 +35,8 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
                 $"{(mayWait ? "If it crashed, --wait continues once it is proven dead" : "If it crashed, start it again and stop it")}.");
         }
         dead = held;
+        // A node that restarted during the wait has a new generation, so the wait took it for gone.
+        await (wait ? RefuseNewcomersAsync(what, own: 0) : Task.CompletedTask);
     }
 
     /// <summary>Looked at again, by one who holds a host id and the SPM lease by now: those who were proven dead stand there as before.</summary>
