@@ -12,7 +12,8 @@ public readonly record struct RequestId(int Host, Guid Life, ulong Counter)
     /// <summary>Whoever counts: one host in one life.</summary>
     public (int Host, Guid Life) Asker => (Host, Life);
 
-    public bool IsValid => Host is >= 0 and <= ushort.MaxValue && Life != Guid.Empty && Counter > 0;
+    /// <summary>The journal reserves host 65535 for operations without a request id.</summary>
+    public bool IsValid => Host is >= 0 and < ushort.MaxValue && Life != Guid.Empty && Counter > 0;
 
     /// <summary><c>3.0f8fad5bd9cb469fa16570867728950e.17</c></summary>
     public static bool TryParse(string? text, out RequestId id)

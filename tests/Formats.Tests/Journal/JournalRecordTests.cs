@@ -77,6 +77,7 @@ public class JournalRecordTests
         });
         string?[] bad = [null, "", "1", "1..2", "1.0f8fad5bd9cb469fa16570867728950e.0", "-1.0f8fad5bd9cb469fa16570867728950e.3", "70000.0f8fad5bd9cb469fa16570867728950e.3",
             "1.00000000000000000000000000000000.3", "1.0f8fad5bd9cb469fa16570867728950e.3.4", "1.0f8fad5b-d9cb-469f-a165-70867728950e.3", "1.0f8fad5bd9cb469fa16570867728950e.99999999999999999999"];
+        Assert.False(RequestId.TryParse("65535.0f8fad5bd9cb469fa16570867728950e.1", out _));
         Assert.All(bad, text => Assert.False(RequestId.TryParse(text, out _), text));
     }
 
