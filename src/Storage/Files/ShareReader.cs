@@ -65,9 +65,14 @@ sealed class ShareReader(IShare share) : IStoragePool
         });
     }
 
-    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request.OnlyReads
-        ? handlers.AnswerAsync(request, progress, stop)
+    public Task<TReply> AskAsync<TReply>(
+        IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
+        CanAnswer(request) ? handlers.AnswerAsync(request, progress, stop)
         : throw new InvalidOperationException("a reader holds no lease: changes must go through an offline pool");
+
+    /// <summary>Includes the changes that only a volume group supports: refusing them needs no lease.</summary>
+    public static bool CanAnswer(IPoolRequest request) =>
+        request.OnlyReads || request is AddDeviceRequest or GuardRequest or FenceHostRequest;
 
     public ValueTask DisposeAsync()
     {

@@ -9,7 +9,7 @@ sealed class OfflineShare(Func<IShare> open, OfflinePorts ports, bool wait) : IS
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
-        if (request.OnlyReads || request is AddDeviceRequest or GuardRequest or FenceHostRequest)
+        if (ShareReader.CanAnswer(request))
         {
             return await reader.AskAsync(request, progress, stop);
         }
