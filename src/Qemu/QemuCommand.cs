@@ -34,7 +34,7 @@ static class QemuCommand
     }
 
     /// <summary>With -p it draws "    (12.34/100%)" and a carriage return, again and again.</summary>
-    static async Task<string> ReadAsync(StreamReader reader, IProgress<double>? progress)
+    internal static async Task<string> ReadAsync(StreamReader reader, IProgress<double>? progress)
     {
         if (progress is null)
         {
@@ -45,7 +45,7 @@ static class QemuCommand
         while (await reader.ReadAsync(buffer) is > 0 and var read)
         {
             text.Append(buffer, 0, read);
-            var drawn = text.ToString().Split('\r')[^1];
+            var drawn = text.ToString().TrimEnd('\r', '\n').Split('\r')[^1];
             if (drawn.IndexOf('(', StringComparison.Ordinal) is >= 0 and var from && drawn.IndexOf('/', from) is > 0 and var to
                 && double.TryParse(drawn[(from + 1)..to], NumberStyles.Float, CultureInfo.InvariantCulture, out var percent))
             {
