@@ -12,6 +12,9 @@ interface IControlArea : IHostIds, IDisposable
     /// <summary>The domain's.</summary>
     Guid Uuid { get; }
 
+    /// <summary>The storage kind, as the API reports it.</summary>
+    string Kind => "block";
+
     string Lockspace { get; }
 
     LeaseGeometry Geometry { get; }

@@ -83,7 +83,8 @@ sealed class NodeService : INodeService
             node.Volumes.Multipaths,
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
-            Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath, DeposedHostId: term?.Fence.Deposed);
+            Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
+            Kind: Ground.Kind, DeposedHostId: term?.Fence.Deposed);
     }
 
     public async Task<StatusReply> ReadStatusAsync()

@@ -55,6 +55,8 @@ sealed class FileDomain : IControlArea
 
     public int SectorSize => ids.SectorSize;
 
+    public string Kind => "file";
+
     public bool RefusesLateWrites => true;
 
     public JournalPlace Journal => new(spm.Metadata, 0, new JournalGeometry(Layout.Journal, SectorSize), Superblock.Pool);

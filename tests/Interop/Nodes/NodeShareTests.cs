@@ -65,6 +65,7 @@ public sealed class NodeShareTests
         await using var cluster = await NodeCluster.InDirectoryAsync(small.Path);
         var node = await cluster.StartAsync(1);
         await NodeCluster.LeaderAsync([node]);
+        Assert.Equal("file", (await node.Client.StatusAsync()).Kind);
         var volume = await NodeCluster.CreateVolumeAsync(node, EndSector * 512L);
         var active = await node.Client.ActivateAsync($"{volume}", readOnly: false);
         var (boot, serial, qmp) = (cluster.Run.At("boot"), cluster.Run.At("serial"), cluster.Run.At("qmp"));
