@@ -116,7 +116,7 @@ sealed record SetupPlan(
     /// <exception cref="Refusal">It is no address of this host.</exception>
     static string Listen(string address)
     {
-        var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0 && !System.Net.IPAddress.TryParse(address, out _);
+        var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0;
         return endpoint is not null && OwnAddress.IsOwn(endpoint.Address) ? $"{(hasPort ? endpoint : new System.Net.IPEndPoint(endpoint.Address, NodeAddress.UsualPort))}"
             : throw Refusal.Invalid($"'{address}' is not an address of this host, which has {string.Join(", ", ThisHost.Addresses())}. "
                 + "Specify one of these, with or without a port (192.0.2.1:7400).");
