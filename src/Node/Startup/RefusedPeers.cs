@@ -18,7 +18,11 @@ sealed class RefusedPeers(NodeMetrics metrics, TimeProvider clock, ILogger log)
     public void Note(string at, bool answers)
     {
         metrics.PeerRefused("key");
-        if (said.TryGetValue(at, out var last) ? clock.GetElapsedTime(last) < Pace : said.Count >= MostKnown)
+        foreach (var expired in said.Where(entry => clock.GetElapsedTime(entry.Value) >= Pace))
+        {
+            said.TryRemove(expired);
+        }
+        if (said.ContainsKey(at) || said.Count >= MostKnown)
         {
             return;
         }
