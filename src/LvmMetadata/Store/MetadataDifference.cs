@@ -58,7 +58,10 @@ public static class MetadataDifference
 
     private static string Change(LogicalVolume volume, LogicalVolume before) =>
         volume.ExtentCount != before.ExtentCount ? $"{volume.ExtentCount} extents instead of {before.ExtentCount}"
-        : !volume.Segments.SequenceEqual(before.Segments) ? "its extents are at different locations"
+        : !Locations(volume).SequenceEqual(Locations(before)) ? "its extents are at different locations"
         : !volume.Tags.SequenceEqual(before.Tags) ? $"tags {string.Join(' ', volume.Tags)} instead of {string.Join(' ', before.Tags)}"
         : "its description differs";
+
+    private static IEnumerable<(long, SegmentArea)> Locations(LogicalVolume volume) =>
+        volume.Segments.SelectMany(segment => segment.Areas, (segment, area) => (segment.StartExtent, area));
 }
