@@ -64,7 +64,9 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             .Aggregate(await errors.AllAsync(clock, TimeSpan.FromSeconds(1)), (text, one) =>
                 text.Replace(one.Value, "***", StringComparison.Ordinal));
         var last = said.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);
-        throw Refusal.Unavailable($"{what} exited with {process.ExitCode}: {string.Join(' ', last.DefaultIfEmpty("no reason given"))}");
+        throw Refusal.Unavailable($"{what} exited with {process.ExitCode}: {string.Join(' ', last.DefaultIfEmpty("no reason given"))}"
+            + string.Concat(options.Where(one => InlineComment().IsMatch(one.Value)).Select(one =>
+                $". The value of '{one.Name}' includes the text after '#'; a comment needs a line of its own")));
     }
 
     static async Task FeedAsync(StreamWriter input, string text)
@@ -96,7 +98,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             throw Refusal.Invalid($"{path} sets an action, which the node chooses itself. Remove that line.");
         }
         return options.FindAll(one => one.Name == "agent") is [{ Value.Length: > 0 } agent]
-            ? (agent.Value, options.FindAll(one => one.Name != "agent"))
+            ? (InlineComment().Replace(agent.Value, "").Trim('"', '\''), options.FindAll(one => one.Name != "agent"))
             : throw Refusal.Invalid($"{path} must name exactly one agent, as in 'agent=fence_ipmilan'.");
     }
 
@@ -123,4 +125,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
 
     [GeneratedRegex("""<action(?=[^>]*\sname\s*=\s*["']on["'])[^>]*\s(automatic|on_target)\s*=\s*["'](1|true)["']""")]
     private static partial Regex AutomaticUnfencing();
+
+    [GeneratedRegex(@"\s+#.*")]
+    private static partial Regex InlineComment();
 }

@@ -47,6 +47,15 @@ public sealed class FenceAgentsTests : IDisposable
     }
 
     [Fact]
+    public async Task The_agent_may_be_quoted_and_a_failure_names_a_value_with_an_inline_comment()
+    {
+        var (agents, file) = (Configure("exit 1", ""), Path.Combine(scripts.Folder, "fence/b"));
+        File.WriteAllText(file, $"agent=\"{File.ReadAllText(file).Split('=')[1].Trim()}\" # IPMI\npassword=hunter2 # old\n");
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => agents.SwitchAsync("b", on: false));
+        Assert.Contains("'password' includes the text after '#'", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_file_that_others_can_read_is_refused()
     {
         var agents = Configure("note ran", "");
