@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Watermark;
@@ -13,6 +14,16 @@ public sealed class StorageProbeTests
     {
         var (host, volume) = await ActiveAsync();
         Assert.IsType<StorageVerdict.Whole>(await ProbeAsync(host, volume));
+    }
+
+    [Fact]
+    public async Task R40_a_fenced_host_resumes_no_guest()
+    {
+        var (host, volume) = await ActiveAsync();
+        var spm = await TestDomain.LeadAsync(host.Lun.OpenAgain(), epoch: 9);
+        var fenced = new FencedBoot(host.Membership.Identity.HostId, host.Machine.BootId);
+        await spm.Term.CommitAsync("fence", "not fenced", draft => draft.ChangeVgTags([], [fenced.Tag]));
+        Assert.Contains("not marked as active", await WhyAsync(host, volume));
     }
 
     [Fact]

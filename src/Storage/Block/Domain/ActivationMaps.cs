@@ -64,6 +64,9 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     /// <summary>R40: the metadata says that this boot is over, so other hosts disregard its entries.</summary>
     public bool IsFenced(VolumeGroup group) => group.Tags.Contains(new FencedBoot(hostId, self.BootId).Tag);
 
+    /// <summary>As <see cref="IsFenced"/>, by the metadata that is on the LUN now.</summary>
+    public async Task<bool> IsFencedAsync() => IsFenced((await domain.ReadMetadataAsync()).Group ?? domain.Latest);
+
     /// <exception cref="Refusal">See <see cref="IsFenced"/>.</exception>
     public void RefuseFenced(VolumeGroup group)
     {

@@ -50,7 +50,8 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
             }
             var own = await maps.ReadOwnAsync();
             // R11: strictly, a map that cannot be believed does not say that it is ours.
-            if (own.UseOf(there.Slot) != SlotUse.ReadWrite || !own.IsOwn(there.Slot, membership.Identity.MapOwner))
+            if (own.UseOf(there.Slot) != SlotUse.ReadWrite || !own.IsOwn(there.Slot, membership.Identity.MapOwner)
+                || await maps.IsFencedAsync())
             {
                 return new StorageVerdict.Broken("its volume is not marked as active for writing on this host, so it is not resumed");
             }
