@@ -17,6 +17,7 @@ static class TakeoverWarmup
     /// <returns>Whether the whole way was walked.</returns>
     public static async Task<bool> RunAsync(TimeProvider clock, IChoice choice, Func<PoolFence, TimeProvider, Task<bool>> commit)
     {
+        using var scope = new LogScope("warm-up", "in memory");
         var geometry = LeaseGeometry.For(Sector, 1 << 20);
         var area = new MemoryArea(2 * geometry.AlignBytes);
         await LockspaceFormat.InitialiseAsync(area, geometry, Name, _ => 1);

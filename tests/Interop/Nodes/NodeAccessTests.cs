@@ -36,7 +36,7 @@ public sealed class NodeAccessTests
     public async Task No_private_key_and_no_secret_is_on_the_LUN_or_in_a_log()
     {
         await using var cluster = await NodeCluster.CreateAsync();
-        var nodes = await cluster.StartAsync(1, 2);
+        var nodes = await Task.WhenAll(Enumerable.Range(1, 2).Select(id => cluster.StartAsync(id, "--log-level", "debug")));
         await NodeCluster.LeaderAsync(nodes);
         // Of both hosts, before and after a change, with a token that was used, refused and taken back.
         await NodeCluster.WaitAsync("both hosts have the authority's key", () =>
