@@ -25,6 +25,6 @@ sealed class Peers(LiveHost host)
     public async Task AskAsync(int id, PeerStep step)
     {
         DiagnosticLog.Migration.Debug($"sending step {step.GetType().Name} to host id {id}");
-        await host.Members.At((await host.Membership.ReadRecordAsync(id))?.Url ?? "").AskPeerAsync(step);
+        await host.PeerAt((await host.Membership.ReadRecordAsync(id))?.Url ?? "").AskPeerAsync(step);
     }
 }

@@ -196,7 +196,8 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         (VolumeReply? Result, Refusal? Why) outcome;
         try
         {
-            outcome = (await Task.Run(run), null);
+            await Task.Yield();
+            outcome = (await run(), null);
         }
         catch (Exception failed) when (!host.Ending.IsCancellationRequested)
         {

@@ -7,11 +7,11 @@ namespace OvirtSpm.Guests.Live;
 
 /// <summary>The node, as work on its guests sees it.</summary>
 /// <param name="Node">Its answers, with hooks.</param>
-/// <param name="Members">The other hosts of the pool.</param>
+/// <param name="PeerAt">The node of another host, by its URL.</param>
 /// <param name="Connect">To a Unix socket.</param>
 sealed record LiveHost(
     Membership Membership, ILiveVolumes Volumes, Func<IReadOnlyList<ActiveVolumeReply>> Active, GuestService Guests, Func<INodeService> Node, Func<LeaderRoute> Leader,
-    MemberClients Members, Func<string, IQmpTransport> Connect, TaskNotes Notes, TimeProvider Clock, ILogger Log)
+    Func<string, IPeerNode> PeerAt, Func<string, IQmpTransport> Connect, TaskNotes Notes, TimeProvider Clock, ILogger Log)
 {
     static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(300);
 
@@ -42,7 +42,7 @@ sealed record LiveHost(
     public IStoragePool Spm() => Leader() switch
     {
         LeaderRoute.Here here => here.Pool,
-        LeaderRoute.There there => Members.At(there.Url),
+        LeaderRoute.There there => PeerAt(there.Url),
         var nobody => throw Refusal.NotLeader(((LeaderRoute.Nobody)nobody).Why),
     };
 

@@ -46,8 +46,9 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
 
         public async IAsyncEnumerable<GuestEvent> EventsAsync([EnumeratorCancellation] CancellationToken stop)
         {
-            await foreach (var happened in qmp.Events.ReadAllAsync(stop))
-                if (Translate(happened) is { } known)
+            // ReadAllAsync would leave the caller's scheduler.
+            while (await qmp.Events.WaitToReadAsync(stop))
+                if (qmp.Events.TryRead(out var happened) && Translate(happened) is { } known)
                     yield return known;
         }
 

@@ -77,7 +77,7 @@ static class NodeComposition
         var (options, sockets, log) = (common.Options, common.Sockets, common.Log);
         var live = new LiveHost(
             node.Membership, node.Volumes.Layers, () => node.Volumes.Active, node.Guests, () => service, common.Leader,
-            new MemberClients(TimeSpan.FromSeconds(30), common.Peers.Members, options.InsecureListen),
+            new MemberClients(TimeSpan.FromSeconds(30), common.Peers.Members, options.InsecureListen).At,
             path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
         {
             Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks,

@@ -141,7 +141,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     /// <returns>False: it was given up.</returns>
-    async Task<bool> AwaitArrivalAsync(LiveGuest guest, NodeClient? source)
+    async Task<bool> AwaitArrivalAsync(LiveGuest guest, IPeerNode? source)
     {
         var looked = Host.Clock.GetTimestamp();
         var looking = Task.CompletedTask;
@@ -202,7 +202,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     /// <summary>The other host may answer late. If this QEMU has ended by then, the former one is the only one with the guest, and must not be ended.</summary>
-    async Task<bool> OutlivesAnswerAsync(NodeClient source, LiveGuest? arrived)
+    async Task<bool> OutlivesAnswerAsync(IPeerNode source, LiveGuest? arrived)
     {
         await source.StatusAsync();
         // A held write ends with its QEMU's connection.
@@ -215,7 +215,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         return arrived is not null;
     }
 
-    async Task LookAtAsync(NodeClient source)
+    async Task LookAtAsync(IPeerNode source)
     {
         var there = await source.AskPeerAsync(new PeerStep.Look(Disks));
         Work.Waits(null);
@@ -227,13 +227,13 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     /// <returns>Null when no other host writes one of the disks.</returns>
-    async Task<NodeClient?> SourceAsync()
+    async Task<IPeerNode?> SourceAsync()
     {
         foreach (var disk in Waiting)
         {
             if ((await Host.Node().AskAsync(new ListSnapshotsRequest($"{disk}"))).Host is { } id && id != Host.Id)
             {
-                return Host.Members.At((await Host.Membership.ReadRecordAsync(id))?.Url ?? "");
+                return Host.PeerAt((await Host.Membership.ReadRecordAsync(id))?.Url ?? "");
             }
         }
         return null;
