@@ -72,6 +72,15 @@ sealed class MemoryLun : ILun
         }
     }
 
+    /// <summary>As the kernel does when the process exits.</summary>
+    public void UnlockAll()
+    {
+        lock (disk.Locks)
+        {
+            disk.Locks.Keys.ToList().ForEach(offset => Unlock(offset, sector));
+        }
+    }
+
     /// <summary>Reads return when this has: a device that does not answer.</summary>
     public Task Reads { get; set; } = Task.CompletedTask;
 

@@ -1,0 +1,226 @@
+using System.Diagnostics.Metrics;
+using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.DataPath;
+using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Monitor;
+using OvirtSpm.Monitor.Watermark;
+using OvirtSpm.Node.Hosting;
+using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Hosting;
+using OvirtSpm.VolumeOps.Hooks;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>A machine with the product's node, which can be killed and restarts, and at most one QEMU, which outlives it.</summary>
+sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServer, IPeerNode, IClusterTransport
+{
+    public const string Qmp = "/run/vm.qmp";
+
+    readonly Guid machine = RandomIdentity.Guid(world.Choice);
+    readonly Dictionary<string, INbdExport> exports = [];
+    readonly List<Action> onKill = [];
+    (HostNode Node, NodeService Service)? running;
+
+    public string Address => $"http://host{id}";
+
+    public SimProcess Process { get; private set; } = new(world.Scheduler);
+
+    public ScriptedQemu? Qemu { get; private set; }
+
+    public AttachmentService? Attachments { get; private set; }
+
+    public IReadOnlyList<ActiveVolumeReply> Active => running?.Node.Volumes.Active ?? [];
+
+    public bool IsWriter => Active.Any(volume => !volume.ReadOnly);
+
+    public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
+        && node.Leader.Route() is not LeaderRoute.Nobody;
+
+    public string SocketOf(string volume) => Path.Combine(directory, $"{volume}.sock");
+
+    public INbdExport? ExportAt(string socket) => exports.GetValueOrDefault(socket);
+
+    public void Start()
+    {
+        Process = new SimProcess(world.Scheduler);
+        // An async void lambda, so that the scheduler rethrows what ends the node.
+        Process.Post(async () => await RunAsync(new SimClock(world.Scheduler, Process, TimeSpan.FromHours(id), partsPerMillion: 0)));
+    }
+
+    public void KillNode()
+    {
+        Process.Kill();
+        running = null;
+        exports.Clear();
+        onKill.ForEach(act => act());
+        onKill.Clear();
+        world.After(500, Start);
+    }
+
+    public ScriptedQemu StartQemu(string status)
+    {
+        Qemu = new ScriptedQemu(world, this, status);
+        var guests = running!.Value.Node.Guests;
+        Process.Deliver(() => guests.Watch(new WatchGuestRequest(Qmp, "vm")));
+        world.RunUntil(() => guests.At(Qmp).Watch!.State.Connected, "the watch");
+        return Qemu;
+    }
+
+    /// <summary>Runs a request in the node's process. It fails like a lost connection if the node is down or dies.</summary>
+    public Task<T> CallAsync<T>(Func<NodeService, Task<T>> request)
+    {
+        var silence = new Refusal(RefusalCode.Unavailable, $"no answer from {Address}.") { Silence = "connection lost" };
+        if (running is not var (_, service))
+        {
+            return Task.FromException<T>(silence);
+        }
+        var reply = new TaskCompletionSource<T>();
+        onKill.Add(() => reply.TrySetException(silence));
+        Process.Post(async () =>
+        {
+            try
+            {
+                reply.SetResult(await request(service));
+            }
+            catch (Exception failed) when (failed is Refusal or IOException)
+            {
+                reply.SetException(failed as Refusal ?? Refusal.Unavailable(failed.Message));
+            }
+        });
+        return reply.Task;
+    }
+
+    public Task<StatusReply> StatusAsync() => ReceiveAsync("Status", node => Task.FromResult(node.Status()));
+
+    public Task<PeerReply> AskPeerAsync(PeerStep step) => ReceiveAsync(step.GetType().Name, node =>
+        step is PeerStep.Expect or PeerStep.Claim or PeerStep.GiveWay
+            ? node.Attachments!.AnswerAsync(step) : node.GuestTasks!.AnswerAsync(step));
+
+    public Task<T> AskAsync<T>(IPoolRequest<T> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
+        ReceiveAsync(request.GetType().Name, node => node.AskAsync(request));
+
+    public Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) =>
+        PeerAt(url).AskAsync(request);
+
+    public IServedVolume Serve(string socketPath, INbdExport export)
+    {
+        exports[socketPath] = export;
+        return new Served(this, socketPath);
+    }
+
+    public ValueTask DisposeAsync() => default;
+
+    GuestHost PeerAt(string url) => world.Hosts.Single(host => host.Address == url);
+
+    async Task<T> ReceiveAsync<T>(string request, Func<NodeService, Task<T>> answer)
+    {
+        // Outside a node, the awaits below would continue on another thread.
+        Assert.IsType<SimProcess>(SynchronizationContext.Current);
+        await world.StepAsync($"host {id} receives {request}");
+        return await CallAsync(async node =>
+        {
+            var reply = await answer(node);
+            await world.StepAsync($"host {id} replies to {request}");
+            return reply;
+        });
+    }
+
+    async Task RunAsync(TimeProvider clock)
+    {
+        var lun = world.Lun.OpenAgain();
+        lun.BeforeWrite = (lane, offset) => lane == "data" ? Task.CompletedTask : world.StepAsync($"host {id} writes at {offset}");
+        onKill.Add(lun.UnlockAll);
+        var meter = new Meter("test");
+        meter.Dispose();
+        var (domain, log) = (await PoolDomain.OpenAsync(lun), new LineLog((_, line) => world.Trace($"host {id}: {line}")));
+        var identity = new HostIdentity(id, $"host{id}", "/state", machine, machine, Address, "test");
+        var membership = new Membership(domain, identity, domain.Timing, clock, world.Choice);
+        var (leader, active) = (new LeaderState(membership, clock), new ActiveVolumes());
+        var maps = new ActivationMaps(domain, id, identity.MapOwner);
+        var growth = new VolumeGrowth(domain, membership, active, this, leader.Route, GrowthPolicy.Default);
+        var guests = new GuestService(
+            _ => Qemu!, path => active.FindBySocket(path) is { ReadOnly: false } found ? new VolumeKey(domain.Uuid, found.Volume) : null,
+            growth, new StorageProbe(domain.Uuid, membership, maps, active), GrowthPolicy.Default, clock, new MonitorInstruments(meter),
+            log) { Roll = new WatchedGuestsFile(directory, machine) };
+        var exporter = new VolumeExporter(
+            domain, maps, active, this, volume => growth.ForHeldWrites(volume, _ => { }), directory, TimeSpan.FromSeconds(20), clock,
+            new ExportMetrics(meter), log);
+        var volumes = new VolumeGroupHost(
+            domain, membership, maps, new VolumeActivator(domain, membership, maps, active, exporter, clock, log), guests, growth,
+            new MarkingImager(lun), clock, world.Choice, new PoolCounters(), log);
+        var node = new HostNode(membership, leader, volumes, guests, clock, log);
+        var service = new NodeService(
+            node, refused: null, () => "", new RequestIds(id, RandomIdentity.Guid(world.Choice)),
+            guestOperations: self => CreateOperations(node, self));
+        running = (node, service);
+        await await Task.WhenAny(
+            service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default));
+    }
+
+    /// <summary>Replaces <see cref="ManagedDisks.RunAsync"/>, which starts the same jobs on the thread pool.</summary>
+    async Task FollowAttachmentsAsync(AttachmentService disks)
+    {
+        for (var incoming = new IncomingDisks(disks); ; await disks.Host.PauseAsync(TimeSpan.FromMilliseconds(100)))
+        {
+            try
+            {
+                await ((disks.IsReady ? disks.List.All : []) switch
+                {
+                    [{ IsLeaving: true }] => new OutgoingDisks(disks).FollowAsync(Qmp),
+                    [{ HasEnded: true } ended] => disks.DetachAsync(ended),
+                    [{ State: AttachmentState.Incoming }] => incoming.FollowAsync(Qmp),
+                    _ => Task.CompletedTask,
+                });
+            }
+            catch (Refusal later)
+            {
+                world.Trace($"host {id}: {later.Message}");
+            }
+        }
+    }
+
+    GuestOperations CreateOperations(HostNode node, INodeService service)
+    {
+        var live = new LiveHost(
+            node.Membership, node.Volumes.Layers, () => node.Volumes.Active, node.Guests, () => service, node.Leader.Route, PeerAt,
+            _ => Qemu!, new TaskNotes(directory, node.Log), node.Clock, node.Log)
+        {
+            Links = new DiskLinks($"{directory}/links", $"{directory}/disks"), QemuAccess = new QemuAccess(null), Hooks = PoolHooks.None,
+        };
+        var tasks = new GuestTasks(live, _ => false, ended => world.After(0, () =>
+        {
+            world.Trace($"host {id}: {ended.Kind} {ended.State} {ended.Error}");
+            Assert.NotEqual(Defects.Reason, ended.Reason);
+        }));
+        Attachments = new AttachmentService(live, tasks, new AttachmentList(directory, machine, node.Log));
+        var disks = new ManagedDisks(Attachments);
+        var libvirt = new LibvirtGuests(
+            Attachments, disks, new DomainDisks(live.Links, TestDomain.Uuid, directory), new SavedGuests(live, $"{directory}/saved"));
+        return new GuestOperations(
+            tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
+            new IdleAttachments(Attachments, libvirt, () => false));
+    }
+
+    sealed class Served(GuestHost host, string path) : IServedVolume
+    {
+        public string SocketPath => path;
+
+        public Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) =>
+            Task.FromResult<IReadOnlyList<string>>(host.Qemu?.HasOpen(path) == true ? ["qemu"] : []);
+
+        public ValueTask DisposeAsync()
+        {
+            host.exports.Remove(path);
+            return default;
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>G2: wherever a live task is interrupted, the pool and QEMU agree on the chain afterwards, and no write is lost.</summary>
+public sealed class LiveTaskCrashTests
+{
+    static readonly GuestWork Snapshot = new GuestWork.Snapshot("s1", Quiesce: "off");
+
+    public static TheoryData<string> Victims => ["node", "SPM", "QEMU"];
+
+    [Theory, MemberData(nameof(Victims))]
+    public void A_snapshot_survives_a_crash_at_each_step(string victim) => Run(victim, [], Snapshot, chain => chain.Count == 2);
+
+    [Theory, MemberData(nameof(Victims))]
+    public void A_merge_survives_a_crash_at_each_step(string victim) =>
+        Run(victim, [Snapshot], new GuestWork.Merge("s1"), chain => chain.Count == 1);
+
+    [Theory, MemberData(nameof(Victims))]
+    public void A_resize_survives_a_crash_at_each_step(string victim) =>
+        Run(victim, [], new GuestWork.Resize(2L << 30), chain => chain[0].VirtualSizeBytes == 2L << 30);
+
+    static void Run(string victim, GuestWork[] before, GuestWork work, Func<List<VolumeReply>, bool> isDone) =>
+        GuestWorld.ForEachStep((world, step) =>
+        {
+            world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
+            var qemu = world.Source.StartQemu("running");
+            foreach (var next in before.Append(work))
+            {
+                world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(next with { Disks = ["db"] })));
+                if (next == work)
+                {
+                    world.CrashAt(step, victim switch { "node" => world.Source.KillNode, "SPM" => world.Spm.KillNode, _ => qemu.Kill });
+                }
+                world.Settle();
+            }
+
+            var chain = world.AssertDiskIsIntact();
+            var tasks = world.Await(world.Source.CallAsync(node => Task.FromResult(node.GuestTasks!.List())));
+            Assert.Equal(tasks[^1].State == "done", isDone(chain));
+            Assert.True(world.HasCrashed || isDone(chain));
+            if (victim != "QEMU" || !world.HasCrashed)
+            {
+                Assert.Equal(("running", chain[0].VirtualSizeBytes), (qemu.Status, qemu.Images.SizeBytes));
+                Assert.Equal(chain.Select(volume => volume.Volume), qemu.Images.Volumes);
+                Assert.Equal(chain.Count, qemu.Images.Sockets.Count);
+                Assert.Equal(chain[0].Volume, Assert.Single(world.Source.Active, volume => !volume.ReadOnly).Volume);
+            }
+        });
+}
