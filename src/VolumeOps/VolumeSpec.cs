@@ -78,7 +78,8 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             uuid,
             request.Image is null ? RandomIdentity.Guid(choice) : Guid.Parse(request.Image),
             format,
-            format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes) : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
+            format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes, request.Flat)
+                : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
             request.Alias,
             request.NoZero) { IsFlat = request.Flat, IsReplacement = request.Replaces is not null };
         if (wanted.Alias is { } alias)

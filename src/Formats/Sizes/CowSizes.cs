@@ -12,12 +12,13 @@ namespace OvirtSpm.Formats.Sizes;
 /// </remarks>
 public static class CowSizes
 {
-    /// <summary>Capacities are multiples of this.</summary>
+    /// <summary>Capacities are multiples of this, except those of flat volumes.</summary>
     public const long CapacityGranularityBytes = 4096;
 
     /// <summary>Beyond this the arithmetic below could overflow; far above any limit in use.</summary>
     public const long LargestCapacityBytes = 1L << 58;
 
+    private const int SectorBytes = 512;
     private const int FragmentationFactor = 16;
     private const long LargestFragmentationBytes = 8L << 40;
 
@@ -43,7 +44,9 @@ public static class CowSizes
             Math.Max(MaximumBytes(capacityBytes, extentBytes), RoundUp(requiredBytes, extentBytes)));
 
     /// <summary>A cow volume's capacity: rounded up to 4 KiB.</summary>
-    public static long RoundCapacity(long bytes) => RoundUp(Checked(bytes), CapacityGranularityBytes);
+    /// <param name="isFlat">Rounds to a sector instead: a manager's mirror or backup job needs a target of exactly the same size.</param>
+    public static long RoundCapacity(long bytes, bool isFlat = false) =>
+        RoundUp(Checked(bytes), isFlat ? SectorBytes : CapacityGranularityBytes);
 
     /// <summary>A raw volume's capacity, which is also its LV: rounded up to an extent.</summary>
     public static long RawBytes(long capacityBytes, long extentBytes = DomainLimits.ExtentBytes) => RoundUp(Checked(capacityBytes), extentBytes);

@@ -29,5 +29,5 @@ public static class FlatLabel
     /// <summary>The record of a flat volume whose image has these sizes. A rollback can make the disk smaller.</summary>
     public static VolumeSlot Following(this VolumeSlot slot, Qcow2Sizes? image) =>
         image is { VirtualBytes: > 0 and <= DomainLimits.LargestDiskBytes }
-            ? slot.AsFlat(image.SnapshotBytes) with { CapacityBytes = CowSizes.RoundCapacity(image.VirtualBytes) } : slot;
+            ? slot.AsFlat(image.SnapshotBytes) with { CapacityBytes = CowSizes.RoundCapacity(image.VirtualBytes, isFlat: true) } : slot;
 }

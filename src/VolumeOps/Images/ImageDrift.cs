@@ -57,7 +57,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         long bytes => await work.WriteSlotAsync(volume, slot => slot with
         {
             // A raw file that is shorter than its record counts as truncated.
-            CapacityBytes = slot.Format == VolumeFormat.Raw ? bytes : CowSizes.RoundCapacity(bytes),
+            CapacityBytes = slot.Format == VolumeFormat.Raw ? bytes : CowSizes.RoundCapacity(bytes, slot.IsFlat()),
         }),
     };
 

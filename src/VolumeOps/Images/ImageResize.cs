@@ -12,7 +12,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
     public async Task<VolumeInfo> ResizeAsync(VolumeInfo volume, long capacityBytes, RequestId? id, int? generation, CancellationToken stop)
     {
         Check(volume, capacityBytes);
-        var capacity = CowSizes.RoundCapacity(capacityBytes);
+        var capacity = CowSizes.RoundCapacity(capacityBytes, volume.Slot!.IsFlat());
         using var locked = work.Locks.Take([volume.Uuid]);
         await using var hold = await work.HoldAsync([volume]);
         volume = ImageWork.Expect(work.Find(volume.Name), generation);
@@ -109,7 +109,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
                 $"a virtual size of {capacityBytes} bytes is out of range; " +
                 $"the maximum is {SizeText.Format(DomainLimits.LargestDiskBytes)}.");
         }
-        if (CowSizes.RoundCapacity(capacityBytes) < slot.CapacityBytes)
+        if (CowSizes.RoundCapacity(capacityBytes, slot.IsFlat()) < slot.CapacityBytes)
         {
             throw Refusal.Conflict(
                 $"volume {volume.Name} has a virtual size of {SizeText.Format(slot.CapacityBytes)} and cannot be shrunk: " +
