@@ -8,7 +8,10 @@ namespace OvirtSpm.Contracts;
 /// <param name="Qmp">
 /// The guest's QMP socket, which the node only borrows; it need not exist yet. Required with <paramref name="Incoming"/>.
 /// </param>
-public sealed record AttachRequest(string As = "image", bool ReadOnly = false, bool Incoming = false, string? Qmp = null)
+/// <param name="IdleSeconds">On a LUN, detach the disk once it has been unused for this long. By default it stays attached.</param>
+/// <param name="Pid">With <paramref name="IdleSeconds"/>: a process on that host. The disk counts as used until it exits.</param>
+public sealed record AttachRequest(
+    string As = "image", bool ReadOnly = false, bool Incoming = false, string? Qmp = null, int? IdleSeconds = null, int? Pid = null)
 {
     /// <summary>Reason of a refusal: a guest or program has the disk open, or it was activated by hand.</summary>
     public const string InUse = "IN_USE";

@@ -46,6 +46,9 @@ sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState S
     /// <summary>The guest wrote to an external snapshot. The disk stays attached, because the pool's copy is outdated.</summary>
     public bool IsCovered { get; init; }
 
+    /// <summary>Null if it lasts until it is detached.</summary>
+    public AttachmentExpiry? Expiry { get; init; }
+
     [JsonIgnore]
     public bool IsLibvirt => LibvirtAddress.DomainOf(Guest) is not null;
 

@@ -7,6 +7,8 @@ sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
 {
     public string? GuestName { get; init; }
 
+    public AttachmentExpiry? Expiry { get; init; }
+
     public DataRoute Route { get; init; } = DataRoute.Managed;
 
     /// <summary>Name of the disk's link, and the place in the chain that it leads to; null for none.</summary>
@@ -75,7 +77,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         var top = chain[0];
         var wanted = new Attachment(order.Disk, top.Uuid, order.Guest, order.ReadOnly ? AttachmentState.Reader : AttachmentState.Writer)
         {
-            GuestName = order.GuestName, Link = order.Link?.Name,
+            GuestName = order.GuestName, Link = order.Link?.Name, Expiry = order.Expiry,
         };
         using var held = await list.LockAsync(order.Disk);
         if (await KeepAsync(wanted, order, top) is { } kept)
@@ -101,6 +103,17 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     {
         using var held = await list.LockAsync(attachment.Disk);
         await (list.Current(attachment) is { } current ? EndAsync(current) : Task.CompletedTask);
+    }
+
+    /// <summary>Ends an idle attachment, unless a request has renewed it meanwhile.</summary>
+    public async Task ExpireAsync(Attachment idle)
+    {
+        using var held = await list.LockAsync(idle.Disk);
+        if (ReferenceEquals(list.Current(idle), idle))
+        {
+            await EndAsync(idle);
+            host.Log.Say($"volume {idle.Volume} was detached after {idle.Expiry?.IdleSeconds} s without use");
+        }
     }
 
     /// <summary>G4: the disk stays on the other host, and this host's QEMU may have cached an outdated image.</summary>
@@ -160,7 +173,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
                 return old with
                 {
                     Start = wanted.IsLibvirt ? wanted.Start : old.Start, Volume = top.Uuid, Link = wanted.Link ?? old.Link,
-                    Guest = guest.Guest, GuestName = guest.GuestName, HasEnded = false,
+                    Guest = guest.Guest, GuestName = guest.GuestName, HasEnded = false, Expiry = wanted.Expiry?.After(old.Expiry),
                 };
             }
             if (!isOwn && old.State == AttachmentState.Reader && order.ReadOnly)

@@ -54,7 +54,7 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
     /// <summary>A guest that was never seen may be about to start.</summary>
     bool HasExited(string qmp) => host.Guests.At(qmp).Watch is { State.Sessions: > 0 } && HasNoListener(qmp);
 
-    static bool HasNoListener(string qmp)
+    public static bool HasNoListener(string qmp)
     {
         if (!File.Exists(qmp))
         {

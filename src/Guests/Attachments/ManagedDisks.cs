@@ -13,6 +13,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     readonly LiveHost host = disks.Host;
     readonly OutgoingDisks outgoing = new(disks);
     readonly IncomingDisks incoming = new(disks);
+    readonly ExpiringAttachments expiring = new(disks);
     readonly AttachedSizes sizes = new(disks);
     readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
 
@@ -44,6 +45,8 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             new AttachOrder(id, request.Qmp ?? "", request.ReadOnly, request.Incoming)
             {
                 GuestName = name, Link = (Own(id)?.Link ?? DiskLinks.NameOf(id, top), 0),
+                // In a directory, a dead host blocks no disk, and testing a file's lock could make a QEMU fail to open it.
+                Expiry = request.IdleSeconds is { } idle && !disks.IsFile ? new(idle, request.Pid is { } pid ? [pid] : []) : null,
             },
             GuestDisk.Chain(top, all));
         if (request.Qmp is not null)
@@ -135,6 +138,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 Start($"size {volume}", $"the size of volume {volume} cannot be checked", follow);
             }
+            if (disks.List.All.Exists(one => one.Expiry is not null))
+            {
+                Start("expiry", "an idle disk cannot be detached", expiring.SweepAsync);
+            }
             ForgetFinished();
         }
     }
@@ -143,6 +150,8 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         request.As != "image" ? $"a disk can only be attached as 'image', not as '{request.As}'."
         : request.Qmp is { } qmp && !Path.IsPathRooted(qmp) ? $"'{qmp}' is not the absolute path of a QMP socket."
         : request is { Incoming: true, Qmp: null, ReadOnly: false } ? "an incoming disk needs the QMP socket of the destination QEMU."
+        : request is { IdleSeconds: < 1 } or { Pid: < 1 } ? "idleSeconds and pid must be at least 1."
+        : request is { IdleSeconds: null, Pid: not null } ? "pid has no effect without idleSeconds. Specify both."
         : null;
 
     /// <summary>Runs a job unless it is running already. A job that fails is started again while its cause lasts.</summary>

@@ -77,6 +77,46 @@ public sealed class AttachmentTests
     }
 
     [Fact]
+    public async Task R47_an_idle_attachment_expires_unless_its_process_or_its_guest_runs()
+    {
+        await using var pool = await LivePool.StartAsync("block", 1, "db");
+        var task = await pool.Cluster.Children.StartAsync("task", "sleep", ["infinity"]);
+        await StartAsync(pool, pool.Nodes[0], life: 1, incoming: false);
+        await pool.Guest.WritesOnAsync();
+        var expiring = new AttachRequest(IdleSeconds: 1);
+        Dictionary<string, AttachRequest> kept = new()
+        {
+            ["permanent"] = new(), ["restored"] = expiring with { Pid = task.Pid },
+            ["unplugged"] = expiring with { Qmp = pool.Cluster.Run.At("life1") },
+        };
+        foreach (var (disk, request) in kept.Append(new("idle", new())))
+        {
+            await pool.SpmAsync($"volume create --size 1M --alias {disk}");
+            await pool.Nodes[0].Client.AttachAsync(disk, request);
+        }
+        await pool.Nodes[0].Client.AttachAsync("restored", expiring);
+        // Only its client keeps this one, and a paused QEMU does not reconnect.
+        await pool.Nodes[0].Client.AttachAsync("db", expiring with { Qmp = pool.Cluster.Run.At("another-guest") });
+        await pool.Guest.AskAsync("stop");
+        await pool.Nodes[0].KillAsync();
+        await pool.RestartAsync(0, keepsPort: true);
+        var node = pool.Nodes[0].Client;
+
+        await NodeCluster.WaitAsync("the node is ready", async () => await node.AttachAsync("idle", new(IdleSeconds: 2)) is not null);
+        await ExpiredAsync("idle");
+        Assert.All(await Task.WhenAll(kept.Keys.Append("db").Select(node.AttachmentAsync)), one => Assert.Equal("writer", one.State));
+        task.Kill();
+        await pool.Guest.KillAsync();
+        await Task.WhenAll(ExpiredAsync("restored"), ExpiredAsync("unplugged"), ExpiredAsync("db"));
+        await NodeCluster.WaitAsync("no guest is listed", async () => await node.GuestsAsync() is []);
+        Assert.Equal("writer", (await node.AttachmentAsync("permanent")).State);
+        Assert.Equal(RefusalCode.Invalid, (await Assert.ThrowsAsync<Refusal>(() => node.AttachAsync("db", new(IdleSeconds: 0)))).Code);
+
+        Task ExpiredAsync(string disk) =>
+            NodeCluster.WaitAsync($"{disk} is detached", async () => (await node.AttachmentAsync(disk)).State == "none");
+    }
+
+    [Fact]
     public async Task R47_a_stopping_node_detaches_the_disk_of_a_guest_that_has_exited()
     {
         await using var pool = await LivePool.StartAsync("block", 2, "db");
