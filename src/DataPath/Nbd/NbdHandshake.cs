@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Text;
 
 namespace OvirtSpm.DataPath.Nbd;
@@ -92,18 +93,24 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         }
     }
 
-    bool IsOurs(string name) => name.Length == 0 || name == export.Name;
+    /// <summary>The size to announce; null for an unknown name. <c>NAME:BYTES</c> requests at most that many bytes.</summary>
+    long? SizeOf(string name) =>
+        name.Length == 0 || name == export.Name ? export.SizeBytes
+        : name.StartsWith($"{export.Name}:", StringComparison.Ordinal)
+            && long.TryParse(name.AsSpan(export.Name.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var limit)
+            && limit > 0 && limit % export.SectorSize == 0 ? Math.Min(limit, export.SizeBytes)
+        : null;
 
     async Task EnterByNameAsync(byte[] name, CancellationToken stop)
     {
-        if (!IsOurs(Encoding.UTF8.GetString(name)))
+        if (SizeOf(Encoding.UTF8.GetString(name)) is not { } sizeBytes)
         {
             // This option has no error reply.
             throw new InvalidDataException("The client requested an export that is not served here.");
         }
 
         var reply = new byte[session.NoZeroes ? 10 : 134];
-        BinaryPrimitives.WriteUInt64BigEndian(reply, (ulong)export.SizeBytes);
+        BinaryPrimitives.WriteUInt64BigEndian(reply, (ulong)sizeBytes);
         BinaryPrimitives.WriteUInt16BigEndian(reply.AsSpan(8), (ushort)NbdSession.Flags(export, session.StructuredReplies));
         await stream.WriteAsync(reply, stop);
     }
@@ -136,7 +143,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
             return false;
         }
 
-        if (!IsOurs(name))
+        if (SizeOf(name) is not { } sizeBytes)
         {
             await ReplyAsync(option, NbdOptionReply.Unknown, "this socket serves " + export.Name, stop);
             return false;
@@ -144,7 +151,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
 
         var description = new byte[12];
         BinaryPrimitives.WriteUInt16BigEndian(description, (ushort)NbdInfo.Export);
-        BinaryPrimitives.WriteUInt64BigEndian(description.AsSpan(2), (ulong)export.SizeBytes);
+        BinaryPrimitives.WriteUInt64BigEndian(description.AsSpan(2), (ulong)sizeBytes);
         BinaryPrimitives.WriteUInt16BigEndian(description.AsSpan(10), (ushort)NbdSession.Flags(export, session.StructuredReplies));
         await ReplyAsync(option, NbdOptionReply.Info, description, stop);
 
@@ -213,7 +220,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
             return;
         }
 
-        if (!IsOurs(name))
+        if (SizeOf(name) is null)
         {
             await ReplyAsync(option, NbdOptionReply.Unknown, "this socket serves " + export.Name, stop);
             return;

@@ -50,6 +50,21 @@ public abstract class NbdProtocolTests : IAsyncDisposable
         Assert.Equal(Ack, replies[^1].Type);
     }
 
+    [Theory]
+    [InlineData("disk:4096", 4096L)]
+    [InlineData("disk:1048576", 512L * KiB)]
+    [InlineData("disk:100", null)]
+    [InlineData("disk:0", null)]
+    [InlineData("disk:", null)]
+    public async Task The_export_name_can_limit_the_announced_size(string name, long? bytes)
+    {
+        Serve();
+        using var client = new NbdClient(SocketPath);
+        await client.HelloAsync();
+        var reply = (await client.OptionAsync(7, NbdClient.Go(name)))[0];
+        Assert.Equal(bytes, reply.Type == Unknown ? null : BinaryPrimitives.ReadInt64BigEndian(reply.Data.AsSpan(2)));
+    }
+
     [Fact]
     public async Task Options_that_cannot_be_answered_get_an_error_and_the_client_goes_on()
     {
