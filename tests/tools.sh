@@ -22,7 +22,7 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [bindfs]=bindfs [bzip2]=bzip2 [zip]=zip
     [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd [systemctl]=systemd
     [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst
-    [json_xs]=libjson-xs-perl [perlcritic]=libperl-critic-perl
+    [json_xs]=libjson-xs-perl [perlcritic]=libperl-critic-perl [swtpm]=swtpm
     [fence_ipmilan]=fence-agents [ipmitool]=ipmitool [ipmi_sim]=openipmi [parted]=parted)
 
 have() { command -v "$1" >/dev/null 2>&1; }

@@ -1,4 +1,6 @@
+using System.Text.Json;
 using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nodes;
 
@@ -46,6 +48,13 @@ sealed record ProxmoxCluster(NodeCluster Nodes, ProxmoxHost Spm, ProxmoxHost Oth
         await NodeCluster.WaitAsync("the disk is inactive", async () => (await VolumeAsync(disk)).ActiveOn is []);
         await SpmAsync($"volume export {AliasOf(disk)} {file} --format raw");
         return file;
+    }
+
+    public async Task CheckImageAsync(string disk)
+    {
+        var attached = await Other.Node.Client.AttachAsync(AliasOf(disk), new());
+        var file = new { driver = "raw", size = (await VolumeAsync(disk)).AllocatedBytes, file = attached.Blockdev };
+        await CliTool.RunAsync("qemu-img", "check", $"json:{JsonSerializer.Serialize(new { file })}");
     }
 
     public async ValueTask DisposeAsync()

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
 using OvirtSpm.Interop.Qemu;
 using OvirtSpm.Node.Startup;
@@ -28,7 +29,7 @@ sealed class ProxmoxHost : IAsyncDisposable
         string[] command = Environment.GetEnvironmentVariable("SPM_PVE_SOURCES") is { Length: > 0 } sources
             ? ["unshare", "--mount", "sh", "-c", Install, Plugin, "perl", "-T", "-MRealModules",
                 .. new[] { "pve-storage", "pve-common", "qemu-server", "pve-guest-common" }.Select(name => $"-I{sources}/{name}/src")]
-            : ["perl", "-T", "-MStandIn", $"-I{Plugin}"];
+            : ["unshare", "--mount", "perl", "-T", "-MStandIn", $"-I{Plugin}"];
         string[] script = [$"-I{Scripts}", $"{Scripts}/host.pl", Name, Folder, SocketPlace.OfApi(cluster.StateOf(node.HostId))];
         perl = Process.Start(new ProcessStartInfo(command[0], [.. command[1..], .. script])
         {
@@ -71,6 +72,14 @@ sealed class ProxmoxHost : IAsyncDisposable
     public async Task<string> AllocateAsync(int mebibytes, int vm = 100, string format = "qcow2", string? name = null) =>
         $"{await CallAsync("vdisk_alloc", "san", vm, format, name, mebibytes << 10)}";
 
+    /// <summary>Runs qemu-io on the disk's path, in the format that Proxmox VE takes from its name.</summary>
+    public async Task IoAsync(string disk, params string[] commands)
+    {
+        await CallAsync("activate", disk);
+        var path = $"{await CallAsync("path", disk)}";
+        await CliTool.RunAsync("qemu-io", ["-f", Path.GetExtension(disk)[1..], .. commands.SelectMany(one => new[] { "-c", one }), path]);
+    }
+
     public async Task<string> RunStatusAsync() => $"{(await CallAsync("qmp", "query-status"))["status"]}";
 
     /// <summary>Activates the disks of VM 100.</summary>
@@ -89,5 +98,14 @@ sealed class ProxmoxHost : IAsyncDisposable
 
     public Task ListensAsync() => NodeCluster.WaitAsync("QEMU starts", async () => (await TryAsync("qmp", "query-status")).Log == "");
 
-    public async ValueTask DisposeAsync() => await QemuTool.EndAsync(perl);
+    public async ValueTask DisposeAsync()
+    {
+        await QemuTool.EndAsync(perl);
+        // The daemons of a TPM remove these files when they exit.
+        foreach (var file in new[] { $"{Folder}/qsd-100.pid", $"{Folder}/100.swtpm.pid" }.Where(File.Exists))
+        {
+            using var kill = Process.Start("sh", ["-c", "kill -9 $(cat \"$0\")", file]);
+            await kill.WaitForExitAsync();
+        }
+    }
 }

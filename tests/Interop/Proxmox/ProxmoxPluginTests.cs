@@ -108,7 +108,7 @@ public sealed class ProxmoxPluginTests
         var host = cluster.Other;
         await host.CallAsync("own", 200, host.Name, "lxc");
         await host.RefusedAsync(Elsewhere, "vdisk_alloc", "san", 200, "raw", null, 8192);
-        await host.RefusedAsync(Elsewhere, "vdisk_alloc", "san", 100, "qcow2", null, 4096);
+        await host.RefusedAsync(Elsewhere, "vdisk_alloc", "san", 100, "raw", null, 4096);
         await host.RefusedAsync(Elsewhere, "map_volume", disk);
         Assert.Equal("san:vm-100-cloudinit.raw", await host.AllocateAsync(4, format: "raw", name: "vm-100-cloudinit"));
         await host.CallAsync("volume_resize", "san:vm-100-cloudinit.raw", 8 << 20);

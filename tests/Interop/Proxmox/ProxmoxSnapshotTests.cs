@@ -1,6 +1,4 @@
-using System.Text.Json;
 using OvirtSpm.Contracts;
-using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nodes;
 using static OvirtSpm.Interop.Proxmox.OverwritingGuest;
 using static OvirtSpm.Interop.Proxmox.ProxmoxCluster;
@@ -12,12 +10,10 @@ public sealed class ProxmoxSnapshotTests
 {
     const int Larger = 40;
 
-    [Theory]
-    [InlineData("block")]
-    [InlineData("file", Explicit = true)]
-    public async Task A_volume_follows_the_snapshots_resizes_and_rollbacks_of_its_image(string kind)
+    [Fact]
+    public async Task A_volume_follows_the_snapshots_resizes_and_rollbacks_of_its_image()
     {
-        await using var cluster = await StartAsync(kind);
+        await using var cluster = await StartAsync();
         var (host, guest) = (cluster.Other, new OverwritingGuest(cluster.Nodes, cluster.Other));
         var disk = await host.AllocateAsync(Mebibytes);
         // The guest reports each write that would have paused it.
@@ -26,7 +22,7 @@ public sealed class ProxmoxSnapshotTests
         {
             await host.CallAsync("live_snapshot", disk, $"round{round}");
             await NodeCluster.WaitAsync("polling has extended the volume ahead of the guest", async () =>
-                kind == "file" || (await cluster.VolumeAsync(disk)).AllocatedBytes > 20 << 20);
+                (await cluster.VolumeAsync(disk)).AllocatedBytes > 20 << 20);
             await guest.BeginRoundAsync();
             await guest.FinishRoundAsync();
         }
@@ -68,10 +64,6 @@ public sealed class ProxmoxSnapshotTests
         await cluster.SpmAsync($"volume create --from {AliasOf(disk)} --flat --alias vm-101-copy.qcow2");
         AssertRound(await cluster.ExportAsync("san:vm-101-copy.qcow2"), round, mebibytes);
         await cluster.Spm.CallAsync("vdisk_free", "san:vm-101-copy.qcow2");
-
-        var attached = await cluster.Other.Node.Client.AttachAsync(AliasOf(disk), new());
-        var file = new { driver = "raw", size = (await cluster.VolumeAsync(disk)).AllocatedBytes, file = attached.Blockdev };
-        await CliTool.RunAsync(
-            "qemu-img", "check", attached.Uri == attached.Path ? attached.Path : $"json:{JsonSerializer.Serialize(new { file })}");
+        await cluster.CheckImageAsync(disk);
     }
 }

@@ -18,12 +18,12 @@ public sealed class ProxmoxSpaceTests
         await host.Node.Client.AskAsync(new SpaceRequest(OvercommitPercent: 200, ReservePercent: 0, ReserveMib: 0));
         await host.RefusedAsync("over-commit.*raise the limit", "live_resize", disk, 1L << 40);
         var free = (long)(await host.CallAsync("status"))["avail"]!;
-        var filler = await host.AllocateAsync((int)(free >> 20), format: "raw", name: "vm-100-state-filler");
+        await cluster.SpmAsync($"volume create --size {free >> 20}M --format raw --no-zero --flat --alias vm-100-filler.raw");
         await host.RefusedAsync("free.*[Dd]elete", "vdisk_alloc", "san", 100, "qcow2", null, 1 << 20);
         await host.CallAsync("live_snapshot", disk, "first");
         await guest.BeginRoundAsync();
         await NodeCluster.WaitAsync("the guest is paused", async () => await host.RunStatusAsync() == "io-error");
-        await host.CallAsync("vdisk_free", filler);
+        await host.CallAsync("vdisk_free", "san:vm-100-filler.raw");
         await guest.FinishRoundAsync();
 
         await cluster.Spm.Node.KillAsync();

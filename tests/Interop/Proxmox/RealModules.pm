@@ -22,10 +22,22 @@ package PVE::Cluster {
 
 use PVE::Storage;
 use PVE::QemuServer;
+use PVE::QemuMigrate;
 
 sub main::configure {
     no warnings qw(redefine once);
     *PVE::QemuConfig::assert_config_exists_on_node = sub { };
+    *PVE::RESTEnvironment::is_worker = sub { 1 };
+    *PVE::QemuServer::Helpers::kvm_user_version = sub { '10.0.0' };
+    *PVE::QemuServer::OVMF::file_exists = *PVE::QemuServer::OVMF::file_get_size = sub { 1 };
+    *PVE::QemuConfig::cleanup_fleecing_images = *PVE::QemuServer::DBusVMState::qemu_del_dbus_vmstate = sub { };
+    *PVE::QemuServer::Machine::qemu_machine_pxe = sub { };
+    *PVE::QemuMigrate::Helpers::check_local_resources = sub { ([], {}, {}) };
+    *PVE::ReplicationConfig::new = sub { bless { ids => {} }, shift };
+    # Debian's QEMU has no filter 'zeroinit'; blkdebug opens the rest of the path in the same way. host.pl completes the job.
+    *PVE::QemuServer::BlockJob::mon_cmd = sub { PVE::QemuServer::Monitor::mon_cmd(map { /\Azeroinit:(.*)/ ? "blkdebug::$1" : $_ } @_) };
+    *PVE::QemuServer::BlockJob::monitor = sub { };
+    system('mount', '--bind', $PVE::QemuServer::Helpers::var_run_tmpdir, '/run/qemu-server') == 0 or die "no /run/qemu-server\n";
     $storage = PVE::Storage::Plugin->parse_config('storage.cfg', "spm: san\n\tspm-socket $_[0]\n");
     delete $storage->{ids}{local};
     return $storage;

@@ -8,6 +8,7 @@ use IO::Socket::UNIX;
 use IPC::Open3;
 use JSON::XS;
 use List::Util qw(first);
+use Time::HiRes ();
 
 BEGIN { $INC{"PVE/$_.pm"} = __FILE__ for qw(Cluster INotify Tools Storage/Plugin) }
 
@@ -21,6 +22,10 @@ sub main::configure {
 
 sub name { return $_[0] =~ s/\Asan://r }
 
+sub id { return "$_[0]{interface}$_[0]{index}" }
+
+sub run_path { return "$PVE::QemuServer::Helpers::var_run_tmpdir/$_[0]" }
+
 sub format_of { return $_[0] =~ s/.*\.//r }
 
 sub PVE::Storage::Plugin::find_free_diskname {
@@ -30,7 +35,7 @@ sub PVE::Storage::Plugin::find_free_diskname {
 }
 
 sub PVE::Tools::file_read_firstline {
-    open my $file, '<', $_[0] or die "$_[0]: $!\n";
+    open my $file, '<', $_[0] or return;
     return <$file> =~ s/\n//r;
 }
 
@@ -50,6 +55,7 @@ for my $method (qw(volume_size_info volume_resize volume_snapshot volume_snapsho
 
 sub PVE::Storage::vdisk_alloc { return 'san:' . $plugin->alloc_image('san', $cfg, @_[2 .. 5]) }
 sub PVE::Storage::vdisk_free { return $plugin->free_image('san', $cfg, name($_[1])) }
+sub PVE::Storage::vdisk_create_base { return 'san:' . $plugin->create_base('san', $cfg, name($_[1])) }
 sub PVE::Storage::vdisk_list { return { san => $plugin->list_images('san', $cfg, $_[2]) } }
 sub PVE::Storage::map_volume { return $plugin->map_volume('san', $cfg, name($_[1])) }
 sub PVE::Storage::path { return scalar $plugin->path($cfg, name($_[1]), 'san') }
@@ -65,19 +71,65 @@ sub PVE::Storage::storage_info {
 
 sub PVE::QemuServer::generate_storage_hints { return {} }
 
-sub PVE::QemuServer::Blockdev::generate_throttle_group { return { 'qom-type' => 'throttle-group', id => "limits$_[0]{index}" } }
+sub PVE::QemuServer::Blockdev::generate_throttle_group { return { 'qom-type' => 'throttle-group', id => 'limits-' . id($_[0]) } }
 
 sub PVE::QemuServer::Blockdev::generate_drive_blockdev {
-    my ($volid, $index) = @{ $_[1] }{qw(file index)};
+    my ($volid, $id) = ($_[1]{file}, id($_[1]));
     my $file = $plugin->qemu_blockdev_options($cfg, 'san', name($volid), $_[2], {});
     my $image = { driver => format_of($volid), 'node-name' => name($volid), 'detect-zeroes' => 'on', file => $file };
-    return { driver => 'throttle', 'node-name' => "drive-virtio$index", 'throttle-group' => "limits$index", file => $image };
+    return { driver => 'throttle', 'node-name' => "drive-$id", 'throttle-group' => "limits-$id", file => $image };
+}
+
+sub PVE::QemuServer::print_drive_commandline_full {
+    my $drive = $_[2];
+    return sprintf 'file=%s,if=none,id=drive-%s,format=%s', PVE::Storage::path($cfg, $drive->{file}), id($drive), format_of($drive->{file});
+}
+
+sub PVE::QemuServer::BlockJob::qemu_drive_mirror {
+    my ($vmid, $id, $to, undef, $is_zero) = @_;
+    my $target = ($is_zero ? 'blkdebug::' : '') . PVE::Storage::path($cfg, $to);
+    return qmp($vmid, 'drive-mirror', device => "drive-$id", target => $target, format => 'qcow2', mode => 'existing', sync => 'full');
+}
+
+sub PVE::QemuServer::OVMF::print_ovmf_commandline {
+    my ($volid, $is_modern) = ($_[0]{efidisk0}, $_[4]->(10, 0, 0));
+    my @code = ('-drive', 'if=pflash,unit=0,format=raw,readonly=on,file=/usr/share/OVMF_CODE.fd');
+    return [@code, '-drive', 'if=pflash,unit=1,id=drive-efidisk0,format=qcow2,file=' . PVE::Storage::path($cfg, $volid)] if !$is_modern;
+    return ([@code, main::blockdev_arguments(main::drive($volid, 0, 'efidisk'))], ['pflash1=drive-efidisk0']);
+}
+
+sub PVE::QemuServer::start_swtpm {
+    my ($volid) = split /,/, $_[2];
+    my ($state, $control) = map { run_path($_) } 'qsd-100-tpmstate0.fuse', '100.swtpm';
+    PVE::Storage::activate_volumes($cfg, [$volid]);
+    system 'touch', $state;
+    system(
+        'qemu-storage-daemon', '--daemonize', '--pidfile', run_path('qsd-100.pid'),
+        main::blockdev_arguments(main::drive($volid, 0, 'tpmstate')),
+        '--chardev', 'socket,id=qmp,server=on,wait=off,path=' . run_path('qsd.qmp'), '--monitor', 'chardev=qmp',
+        '--export', "fuse,id=tpm,node-name=drive-tpmstate0,writable=on,allow-other=off,mountpoint=$state"
+    ) == 0 or die "no storage daemon\n";
+    return system(
+        qw(swtpm socket --tpm2 --terminate --daemon --tpmstate), "backend-uri=file://$state",
+        '--ctrl', "type=unixio,path=$control", '--pid', "file=$control.pid"
+    ) == 0 || die "no swtpm\n";
+}
+
+sub PVE::QemuMigrate::prepare {
+    $_[0]{vmconf} = PVE::QemuConfig->load_config($_[1]);
+    return $plugin->check_connection('san', $cfg);
+}
+
+sub PVE::QemuServer::QSD::quit {
+    qmp('qsd', 'quit');
+    Time::HiRes::sleep(0.05) while -e run_path('qsd-100.pid');
+    return;
 }
 
 # Like Proxmox VE, it connects for each command and fails on a reply that was meant for another client.
 sub qmp {
     my ($vmid, $command, %arguments) = @_;
-    my $socket = IO::Socket::UNIX->new("$PVE::QemuServer::Helpers::var_run_tmpdir/$vmid.qmp") or die "QMP: $!\n";
+    my $socket = IO::Socket::UNIX->new(run_path("$vmid.qmp")) or die "QMP: $!\n";
     my $reply;
     for my $request ({ execute => 'qmp_capabilities' }, { execute => $command, arguments => \%arguments }) {
         print {$socket} encode_json({ %$request, id => 'manager' });
@@ -89,7 +141,9 @@ sub qmp {
 
 sub PVE::QemuServer::Monitor::mon_cmd { return qmp(@_) }
 
-sub PVE::QemuServer::qemu_volume_snapshot { return qmp($_[0], 'blockdev-snapshot-internal-sync', device => $_[1], name => $_[4]) }
+sub PVE::QemuServer::qemu_volume_snapshot {
+    return qmp($_[1] =~ /tpm/ ? 'qsd' : $_[0], 'blockdev-snapshot-internal-sync', device => $_[1], name => $_[4]);
+}
 
 sub PVE::QemuServer::Blockdev::resize {
     my ($vmid, $node, undef, $volid, $bytes) = @_;

@@ -5,19 +5,27 @@ package PVE::Storage::Custom::SpmPlugin;
 use strict;
 use warnings;
 
+use File::Temp ();
 use JSON::XS ();
 use List::Util qw(any max min);
 use PVE::Cluster ();
 use PVE::INotify ();
+use PVE::Storage::Custom::Spm::Address;
+use PVE::Storage::Custom::Spm::Caller;
 use PVE::Storage::Custom::Spm::Client;
+use PVE::Storage::Custom::Spm::TpmState;
 use PVE::Tools ();
 
 use base qw(PVE::Storage::Plugin);
 
 my $NAME = qr/\A(vm-([0-9]+)-[A-Za-z0-9_.-]+\.(qcow2|raw))\z/;
+my $SAVED_MEMORY = qr/\Avm-[0-9]+-state-.*\.raw\z/;
 my $TPM_STATE_KIB = 4096;
-my $NEEDS_DEVICE = 'containers and TPM state need a file or a block device, which this storage does not provide. '
-    . 'Choose another storage for them.';
+my $IDLE_SECONDS = 30;
+my $NEEDS_DEVICE = 'containers and TPM state in the format raw need a file or a block device, which this storage does not provide. '
+    . 'Choose another storage, or the format qcow2 for TPM state.';
+my $NEEDS_LUN = 'this domain is not on a LUN. Disks in a directory are protected by file locks, which Proxmox VE turns off. '
+    . q{Use a domain on a LUN, and move existing disks with 'qm disk move'.};
 
 # Without this, a storage that was added without '--shared 1' would be copied onto itself by a migration.
 push @PVE::Storage::Plugin::SHARED_STORAGE, 'spm';
@@ -46,6 +54,18 @@ sub parse_volname {
 
 sub activate_storage { return 1 }
 
+# The source of a migration calls this for shared storage, and does not activate its volumes.
+sub check_connection {
+    my ($class, $storeid, $scfg) = @_;
+    my ($vmid, $config) = PVE::Storage::Custom::Spm::Caller::migrating_vm();
+    my ($volname) = ($config->{tpmstate0} // '') =~ /(?:\A|[,=])\Q$storeid\E:([^,]+)/ or return 1;
+    my $swtpm = PVE::Storage::Custom::Spm::TpmState::running_swtpm(_run_path("$vmid.swtpm.pid")) or return 1;
+    my $node = _node($storeid, $scfg);
+    my @shared = _shared_offsets($node, $node->call(GET => 'attachments/' . _checked($volname))) or return 1;
+    return PVE::Storage::Custom::Spm::TpmState::unshare(_run_path("qsd-$vmid-tpmstate0.fuse"), $swtpm, @shared)
+        || $node->fail("cannot write the TPM state: $!. 'spm status' shows whether the pool has space and an SPM.");
+}
+
 sub status {
     my ($class, $storeid, $scfg) = @_;
     my $space = _node($storeid, $scfg)->call(GET => 'domain')->{space};
@@ -73,25 +93,27 @@ sub list_images {
 sub volume_size_info {
     my ($class, $scfg, $storeid, $volname) = @_;
     my $volume = _volume(_node($storeid, $scfg), $volname);
-    return wantarray ? ($volume->{virtualSizeBytes}, _format($volume), $volume->{allocatedBytes}, undef) : $volume->{virtualSizeBytes};
+    my $format = ($class->parse_volname($volname))[6];
+    return wantarray ? ($volume->{virtualSizeBytes}, $format, $volume->{allocatedBytes}, undef) : $volume->{virtualSizeBytes};
 }
 
 sub alloc_image {
     my ($class, $storeid, $scfg, $vmid, $format, $name, $kib) = @_;
     my $node = _node($storeid, $scfg);
+    $node->fail($NEEDS_LUN) if $node->call(GET => 'domain')->{kind} ne 'block';
     # Only its size tells TPM state from a disk.
-    $node->fail($NEEDS_DEVICE) if $format eq 'subvol' || (_guest($vmid)->{type} // '') eq 'lxc' || !$name && $kib == $TPM_STATE_KIB;
+    my $is_raw_tpm = $format eq 'raw' && !$name && $kib == $TPM_STATE_KIB;
+    $node->fail($NEEDS_DEVICE) if $is_raw_tpm || $format eq 'subvol' || (_guest($vmid)->{type} // '') eq 'lxc';
     $node->fail("the format '$format' is not supported. Use qcow2.") if $format !~ /\A(?:qcow2|raw)\z/;
     $name = $class->_new_name($storeid, $scfg, $vmid, $format, $name);
     my $volume = $node->call(POST => 'volumes', {
         volume => PVE::Tools::file_read_firstline('/proc/sys/kernel/random/uuid'),
         alias => $name,
         virtualSizeBytes => int($kib * 1024),
-        format => $format eq 'raw' ? 'raw' : 'cow',
+        # Zeroing a raw volume for saved memory would outlast the storage lock. A thin one shows no old data either.
+        format => $format eq 'raw' && $name !~ $SAVED_MEMORY ? 'raw' : 'cow',
         unique => JSON::XS::true,
         flat => JSON::XS::true,
-        # No guest can read saved memory, and zeroing it would outlast the storage lock.
-        noZero => $name =~ /\Avm-\d+-state-.*\.raw\z/ ? JSON::XS::true : JSON::XS::false,
     });
     return $name if $volume->{flat};
     $node->call(DELETE => "volumes/$volume->{volume}");
@@ -109,6 +131,7 @@ sub free_image {
 sub rename_volume {
     my ($class, $scfg, $storeid, $volname, $vmid, $name) = @_;
     my $node = _node($storeid, $scfg);
+    _refuse_saved_memory($node, $volname);
     my $volume = _release($node, $volname);
     $name = $class->_new_name($storeid, $scfg, $vmid, _format($volume), $name);
     $node->call(POST => "volumes/$volume->{volume}/changes", { change => 'describe', alias => $name });
@@ -119,13 +142,18 @@ sub activate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot, $cache, $hints) = @_;
     my $node = _node($storeid, $scfg);
     my $vmid = ($class->parse_volname($volname))[2];
-    # Only the start of a VM passes hints. If the VM still belongs to another node, this one is the target of its migration.
+    my $volume = _volume($node, $volname);
+    my $attachment = $node->call(GET => "attachments/$volume->{volume}");
+    # Only the start of a VM passes hints. A disk in a directory can still be copied away, unless another host may be using it.
+    $node->fail($NEEDS_LUN) if _is_file($attachment) && ($hints || $attachment->{state} eq 'none' && @{ $volume->{activeOn} });
+    # If a starting VM belongs to another node, this one is the target of its migration. TPM state is then activated again, without hints.
     my $home = _guest($vmid)->{node};
-    my $incoming = $hints && defined $home && $home ne PVE::INotify::nodename();
-    $node->call(PUT => 'attachments/' . _volume($node, $volname)->{volume}, {
-        qmp => ($PVE::QemuServer::Helpers::var_run_tmpdir // '/var/run/qemu-server') . "/$vmid.qmp",
-        incoming => $incoming ? JSON::XS::true : JSON::XS::false,
-    });
+    my $incoming = ($hints || $attachment->{state} eq 'incoming') && defined $home && $home ne PVE::INotify::nodename();
+    if ($incoming && !$hints && _format($volume) eq 'qcow2' && _shared_offsets($node, $attachment)) {
+        $node->fail("$volname shares data with a snapshot, and a live migration would corrupt it. "
+            . 'Upgrade the plugin on the source host, or migrate the VM offline.');
+    }
+    _attach($node, $volume, qmp => _run_path("$vmid.qmp"), incoming => $incoming ? JSON::XS::true : JSON::XS::false);
     return 1;
 }
 
@@ -138,9 +166,10 @@ sub deactivate_volume {
 sub path {
     my ($class, $scfg, $volname, $storeid) = @_;
     my ($type, $name, $vmid) = $class->parse_volname($volname);
+    my $node = _node($storeid, $scfg);
     # Proxmox VE also calls this for the owner, and must be able to destroy a VM whose disk is missing.
-    my $attachment = _node($storeid, $scfg)->call_if_exists(GET => "attachments/$name");
-    my $path = $attachment ? $attachment->{uri} : "/nonexistent/$name";
+    my $attachment = $node->call_if_exists(GET => "attachments/$name");
+    my $path = $attachment ? _path($node, $name, $attachment) : "/nonexistent/$name";
     return wantarray ? ($path, $vmid, $type) : $path;
 }
 
@@ -148,10 +177,10 @@ sub qemu_blockdev_options {
     my ($class, $scfg, $storeid, $volname, $machine, $options) = @_;
     my $node = _node($storeid, $scfg);
     $node->fail('a snapshot cannot be attached to a VM. Clone it.') if $options->{'snapshot-name'};
-    my $blockdev = $node->call(GET => 'attachments/' . _checked($volname))->{blockdev};
-    return { %{$blockdev}{qw(driver filename)} } if $blockdev->{driver} ne 'nbd';
-    # By default Proxmox VE passes I/O errors to the guest, so requests wait longer for a node that is down.
-    return { %{$blockdev}{qw(driver server export)}, 'reconnect-delay' => 600 };
+    my $attachment = $node->call(GET => 'attachments/' . _checked($volname));
+    _check_for_guest($node, $volname, $attachment);
+    return PVE::Storage::Custom::Spm::Address::tpm_blockdev($attachment) if PVE::Storage::Custom::Spm::Caller::starts_tpm();
+    return PVE::Storage::Custom::Spm::Address::blockdev($attachment);
 }
 
 sub map_volume {
@@ -196,17 +225,26 @@ sub volume_snapshot_delete {
 sub volume_has_feature {
     my ($class, $scfg, $feature, $storeid, $volname, $snapshot) = @_;
     my $is_qcow2 = ($class->parse_volname($volname))[6] eq 'qcow2';
-    my %has = (snapshot => $is_qcow2, copy => $is_qcow2 || !$snapshot, rename => !$snapshot);
-    return $has{$feature} ? 1 : 0;
+    my %has = (snapshot => $is_qcow2, copy => $is_qcow2 || !$snapshot, rename => !$snapshot, sparseinit => $is_qcow2 && !$snapshot);
+    return $has{$feature} && $volname !~ $SAVED_MEMORY ? 1 : 0;
 }
 
 sub clone_image { die "linked clones are not supported on ovirt-spm storage. Make a full clone.\n" }
 
-sub create_base { return clone_image() }
+# Called for each new disk of a template. Without linked clones, such a disk is like any other.
+sub create_base {
+    my ($class, $storeid, $scfg, $volname) = @_;
+    return _volume(_node($storeid, $scfg), $volname)->{alias};
+}
 
 sub _node {
     my ($storeid, $scfg) = @_;
     return PVE::Storage::Custom::Spm::Client->new($storeid // 'spm', $scfg);
+}
+
+sub _run_path {
+    my ($name) = @_;
+    return ($PVE::QemuServer::Helpers::var_run_tmpdir // '/var/run/qemu-server') . "/$name";
 }
 
 sub _guest {
@@ -228,7 +266,54 @@ sub _format {
 sub _is_ours {
     my ($volume) = @_;
     my (undef, undef, $format) = ($volume->{alias} // '') =~ $NAME;
-    return $volume->{flat} && $format && $format eq _format($volume);
+    return $volume->{flat} && $format && ($format eq _format($volume) || $volume->{alias} =~ $SAVED_MEMORY);
+}
+
+sub _is_file {
+    my ($attachment) = @_;
+    return $attachment->{blockdev}{driver} eq 'file';
+}
+
+# Earlier releases kept saved memory in raw volumes that were not zeroed, and may hold the data of deleted disks.
+sub _refuse_saved_memory {
+    my ($node, $volname) = @_;
+    $node->fail("$volname holds saved memory, and cannot be used as a disk.") if $volname =~ $SAVED_MEMORY;
+    return;
+}
+
+sub _check_for_guest {
+    my ($node, $volname, $attachment) = @_;
+    $node->fail($NEEDS_LUN) if _is_file($attachment);
+    return _refuse_saved_memory($node, $volname);
+}
+
+sub _shared_offsets {
+    my ($node, $attachment) = @_;
+    my $read = sub {
+        my $copy = File::Temp->new;
+        _qemu_img($node, 'convert', '-O', 'raw', PVE::Storage::Custom::Spm::Address::sector_path($attachment, shift), "$copy");
+        sysread $copy, my $sector, 512 or $node->fail("cannot read $copy: $!");
+        return ($sector =~ /(.*)/s)[0];
+    };
+    return PVE::Storage::Custom::Spm::TpmState::shared_offsets($read);
+}
+
+sub _path {
+    my ($node, $volname, $attachment) = @_;
+    my $use = PVE::Storage::Custom::Spm::Caller::use_of_path();
+    _check_for_guest($node, $volname, $attachment) if $use;
+    $node->fail('a live restore or live import needs machine version 10.0 or later. Repeat it without that option.')
+        if $use eq 'live-restore';
+    return $attachment->{uri} if $attachment->{blockdev}{driver} ne 'nbd';
+    return PVE::Storage::Custom::Spm::Address::content_path($attachment) if $volname =~ $SAVED_MEMORY && $attachment->{format} ne 'raw';
+    return PVE::Storage::Custom::Spm::Address::path($attachment, $use);
+}
+
+# Proxmox VE does not deactivate all that it activates. A task may open the disk hours later; a daemon does so at once, and keeps running.
+sub _attach {
+    my ($node, $volume, %request) = @_;
+    $request{pid} = int $$ if !PVE::RESTEnvironment->can('is_worker') || PVE::RESTEnvironment->is_worker;
+    return $node->call(PUT => "attachments/$volume->{volume}", { %request, idleSeconds => $IDLE_SECONDS });
 }
 
 sub _find {
@@ -260,7 +345,9 @@ sub _release {
     my ($node, $volname) = @_;
     my $volume = _volume($node, $volname);
     if (@{ $volume->{activeOn} }) {
-        $node->call(PUT => "attachments/$volume->{volume}", {});
+        $node->fail("$volname is in a directory and may be in use. Stop its VM, and run 'spm volume detach $volname' on that host.")
+            if _is_file($node->call(GET => "attachments/$volume->{volume}"));
+        _attach($node, $volume);
         $node->call(DELETE => "attachments/$volume->{volume}");
     }
     return $volume;
@@ -270,7 +357,7 @@ sub _change_snapshot {
     my ($node, $volname, $action, $snapshot) = @_;
     my $volume = _release($node, $volname);
     $node->fail("$volname is raw, and has no snapshots. Move it to the format qcow2.") if _format($volume) eq 'raw';
-    my $uri = $node->call(PUT => "attachments/$volume->{volume}", {})->{uri};
+    my $uri = _attach($node, $volume)->{uri};
     my $done = eval {
         my $info = JSON::XS::decode_json(_qemu_img($node, 'info', '--output=json', '-f', 'qcow2', $uri));
         my $exists = any { $_->{name} eq $snapshot } @{ $info->{snapshots} // [] };
