@@ -59,6 +59,8 @@ sealed class DomainDisk(XElement element)
 
     public bool IsMirrorReady => (string?)element.Element("mirror")?.Attribute("ready") == "yes";
 
+    public bool BypassesCache => Driver("cache") is "none" or "directsync";
+
     public string? Driver(string attribute) => (string?)element.Element("driver")?.Attribute(attribute);
 
     IEnumerable<XElement> Images()

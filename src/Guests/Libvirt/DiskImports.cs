@@ -43,7 +43,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
         foreach (var (disk, top) in pairs)
         {
             // A running disk keeps its cache mode, and the page cache would hide from QEMU that a mapped volume is full.
-            var route = disk.Driver("cache") is "none" or "directsync" ? DataRoute.Managed : DataRoute.Socket;
+            var route = disk.BypassesCache ? DataRoute.Managed : DataRoute.Socket;
             var id = DiskLookup.IdOf(top, all);
             var link = DiskLinks.NameOf(id, top);
             await disks.AttachAsync(new AttachOrder(id, "", ReadOnly: false, Incoming: false) { Route = route, Link = (link, 0) }, [top]);

@@ -97,7 +97,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         var (type, cache, policy) = (disk.Layers.First().Type, disk.Xml.Driver("cache") ?? "default", disk.Xml.Driver("error_policy"));
         var problem =
             type != LibvirtDisk.TypeOf(present) ? $"has type='{type}', but this host needs type='{LibvirtDisk.TypeOf(present)}'"
-            : cache is not ("none" or "directsync") && present.IsDevice ? $"has cache='{cache}', but a shared LUN needs cache='none'"
+            : !disk.Xml.BypassesCache && present.IsDevice ? $"has cache='{cache}', but a shared LUN needs cache='none'"
             : disk.Xml.ReadOnly ? null
             : cache == "unsafe" ? "has cache='unsafe', which ignores the guest's flushes"
             : policy is "report" or "ignore" && !present.IsRaw

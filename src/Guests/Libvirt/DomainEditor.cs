@@ -147,7 +147,9 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var stored = await Virsh.DefinitionAsync(domain);
         foreach (var disk in stored.Disks.Where(disk => tops.ContainsKey(disk.Target)))
         {
-            disk.Element.ReplaceWith(Renewed(disk, Element(tops[disk.Target], all, readOnly: false, null)));
+            // The running guest may be on a socket only because of its cache mode, which the definition corrects.
+            var top = tops[disk.Target];
+            disk.Element.ReplaceWith(Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null)));
         }
         await Virsh.DefineAsync(stored);
     }
@@ -194,9 +196,11 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         return new XElement("target", new XAttribute("dev", name), new XAttribute("bus", bus));
     }
 
-    XElement Element(VolumeInfo top, IReadOnlyList<VolumeInfo> all, bool readOnly, string? name)
+    XElement Element(VolumeInfo top, IReadOnlyList<VolumeInfo> all, bool readOnly, string? name) =>
+        Element(top, all, host.Volumes.Present(top) with { ReadOnly = readOnly }, name);
+
+    XElement Element(VolumeInfo top, IReadOnlyList<VolumeInfo> all, DiskLayer layer, string? name)
     {
-        var layer = host.Volumes.Present(top) with { ReadOnly = readOnly };
         if (layer.IsSocket)
         {
             // Sockets have no directory in which libvirt could follow the headers.

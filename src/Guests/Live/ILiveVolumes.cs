@@ -36,6 +36,9 @@ interface ILiveVolumes
     /// <summary>How <see cref="DataRoute.Managed"/> presents a volume, which need not be active.</summary>
     DiskLayer Present(VolumeInfo volume);
 
+    /// <summary>How the volume will be presented at its next activation.</summary>
+    DiskLayer PresentNext(VolumeInfo volume) => Present(volume);
+
     /// <summary>Activates a disk for a manager.</summary>
     /// <param name="incoming">As <see cref="StandByAsync"/>.</param>
     Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route);

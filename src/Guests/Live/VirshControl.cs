@@ -73,6 +73,12 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
 
     public async Task MirrorAsync(GuestTask task, LiveDisk disk, IReadOnlyList<DiskLayer> target, long bytesPerSecond)
     {
+        // The copy inherits the cache mode, and the page cache would hide from QEMU that a mapped volume is full.
+        if (target[0].IsDevice && Find(await DevicesAsync(), disk) is { BypassesCache: false } cached)
+        {
+            throw Refusal.Conflict($"{cached.Target} uses the host's page cache, but a shared LUN needs cache='none'. "
+                + "Move the disk while the guest is off.");
+        }
         var copy = LibvirtDisk.Target(target[0]);
         copy.Add(LibvirtDisk.Element(target).Element("backingStore"));
         string[] options = ["--reuse-external", "--transient-job", .. target.Count > 1 ? ["--shallow"] : Array.Empty<string>()];
@@ -104,8 +110,11 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
 
     static string TargetOf(XElement disk) => new DomainDisk(disk).Target;
 
-    static string TargetOf(XElement devices, LiveDisk disk) =>
-        devices.Elements("disk").Where(one => IndexOf(disk.Image) is { } index && (string?)one.Element("source")?.Attribute("index") == index).Select(TargetOf).FirstOrDefault()
+    static string TargetOf(XElement devices, LiveDisk disk) => Find(devices, disk).Target;
+
+    static DomainDisk Find(XElement devices, LiveDisk disk) => devices.Elements("disk")
+        .Where(one => IndexOf(disk.Image) is { } index && (string?)one.Element("source")?.Attribute("index") == index)
+        .Select(one => new DomainDisk(one)).FirstOrDefault()
         ?? throw Refusal.Conflict($"libvirt does not know volume {disk.Top.Name} as a disk of this guest. "
             + "Attach it as printed by 'spm volume activate --print libvirt'.");
 

@@ -81,7 +81,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
                     : $"{disk.Target} of the running guest differs from its definition. Shut the guest down first.");
             }
             disks.Add(await LocalDisk.ReadAsync(disk));
-            if (domain.IsRunning && disk.Driver("cache") is not ("none" or "directsync"))
+            if (domain.IsRunning && !disk.BypassesCache)
             {
                 Notes.Add($"{disk.Target} keeps its cache mode until the guest is shut down, which may prevent a migration");
             }

@@ -22,7 +22,9 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             guest.Readmit(disk);
             await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
-            overlays.Add((disk, guest.Admit(await Host.Volumes.OpenAsync(layer.Volume))));
+            // libvirt opens the overlay with the disk's cache mode, which on a socket need not be the one that a map requires.
+            var route = guest.LibvirtDomain is not null && Host.Volumes.Present(disk.Top).IsSocket ? DataRoute.Socket : DataRoute.Default;
+            overlays.Add((disk, guest.Admit(await Host.Volumes.OpenAsync(layer.Volume, route))));
         }
         var control = await guest.ControlAsync();
         var take = await control.PrepareOverlaysAsync(Work, overlays);

@@ -40,11 +40,13 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
         return chains.Layer(found);
     }
 
-    public DiskLayer Present(VolumeInfo volume)
+    public DiskLayer Present(VolumeInfo volume) => activator.Find(volume.Uuid) is { } active
+        ? PresentNext(volume) with { Path = active.Served.SocketPath, IsDevice = active.Export.OutlivesNode } : PresentNext(volume);
+
+    public DiskLayer PresentNext(VolumeInfo volume)
     {
-        var isMapped = activator.Find(volume.Uuid)?.Export.OutlivesNode
-            ?? activator.Exporter.Mapped is { MapsNew: true } && volume.Slot?.IsFlat() != true;
-        var path = activator.Find(volume.Uuid)?.Served.SocketPath ?? (isMapped ? "" : activator.Exporter.SocketOf(volume.Uuid));
+        var isMapped = activator.Exporter.Mapped is { MapsNew: true } && volume.Slot?.IsFlat() != true;
+        var path = isMapped ? "" : activator.Exporter.SocketOf(volume.Uuid);
         return new(volume.Uuid, path, isMapped, volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false);
     }
 
