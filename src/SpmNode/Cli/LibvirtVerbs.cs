@@ -48,6 +48,10 @@ static class LibvirtVerbs
                 await (operation is "migrate" or "restore" or "prepare" or "release"
                     ? RunHookAsync(parsed, operation, DomainXml.Parse(xml), stop) : Task.CompletedTask);
             }
+            catch (Exception failed) when (operation == "restore" && HasManagedSave(parsed.GetValue(words)![0]))
+            {
+                Console.WriteLine(RefusedRestore.Mark(DomainXml.Parse(xml), PlainText.Line(failed.Message)));
+            }
             catch (Refusal invalid) when (invalid.Code == RefusalCode.Invalid)
             {
                 // Its exit code would be 2, which the hook script takes for a release without this command.
@@ -59,9 +63,13 @@ static class LibvirtVerbs
 
     static async Task RunHookAsync(ParseResult parsed, string operation, DomainXml domain, CancellationToken stop)
     {
+        if (operation == "prepare")
+        {
+            RefusedRestore.ThrowIfMarked(domain);
+        }
         var (host, start) = (HostDomains.Read(), new BootStart(domain));
         var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
-        var isStart = operation == "prepare" || operation == "restore" && File.Exists($"/var/lib/libvirt/qemu/save/{domain.Name}.save");
+        var isStart = operation == "prepare" || operation == "restore" && HasManagedSave(domain.Name);
         var mayDefer = layers.Exists(NeedsNode) && start.RecordCall() && isStart;
         var patience = mayDefer ? TimeSpan.Zero : Patience;
         try
@@ -83,6 +91,8 @@ static class LibvirtVerbs
             start.Clear();
         }
     }
+
+    static bool HasManagedSave(string name) => File.Exists($"/var/lib/libvirt/qemu/save/{name}.save");
 
     /// <summary>libvirt restores the domain that the hook prints, or the saved one if it prints nothing.</summary>
     static void PrintWith(DomainXml domain, List<DomainDisk> current)
@@ -137,7 +147,8 @@ static class LibvirtVerbs
                 if (Stopwatch.GetElapsedTime(began) >= patience)
                 {
                     throw !isDown ? later : Refusal.Unavailable($"the disks of domain '{domain.Name}' need this host's node, which does "
-                        + $"not respond ({later.Silence}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'.");
+                        + $"not respond ({later.Silence}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'. If it is "
+                        + "already running, 'systemctl status' on that unit shows what it is waiting for.");
                 }
             }
         }

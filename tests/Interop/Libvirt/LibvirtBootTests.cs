@@ -15,7 +15,8 @@ public sealed class LibvirtBootTests
         // What libvirt-guests does at shutdown, and at the next boot.
         await a.DoAsync("virsh managedsave vm; echo default $(virsh domuuid vm) >/var/lib/libvirt/libvirt-guests; rm -r /run/libvirt/spm");
         await a.KillAsync("node", "TERM");
-        await a.RefusedAsync("virsh start vm", "The node will start 'vm'");
+        // G7: a failed restore call would make libvirt 11.3 delete the saved memory.
+        await a.RefusedAsync("virsh start vm", "The node will start 'vm'", "vm prepare begin");
         await a.DoAsync("rm /var/lib/libvirt/libvirt-guests");
         await a.StartNodeAsync();
         await pool.WritesOnAsync(a);
