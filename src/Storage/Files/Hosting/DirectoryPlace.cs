@@ -31,10 +31,11 @@ sealed class DirectoryPlace(string path) : SharedPlace
             await ForeignOverlay.RefuseAsync(storage, volumes.File(chain[0].Uuid)!);
             string PathOf(string volume) => volumes.File(Guid.Parse(volume))!.Path;
             var stamps = chain.Select(layer => $"{StoredDisk.StampOf(layer)} {ModificationTime(PathOf(layer.Name)):O}");
+            var users = await new VolumeUses(share).AllAsync();
             var space = new FileSpace(share, storage.Description.BlockSize, PathOf);
             return new StoredDisk(space, [.. chain.Select(FileWork.LayerOf)], string.Join('\n', stamps))
             {
-                ActiveOn = (await FileView.UsersAsync(share, null))(chain[0]),
+                ActiveOn = [.. users.Where(user => user.Volume == chain[0].Uuid).Select(user => $"host id {user.HostId}")],
             };
         }, CommandPorts.Offline(), stop);
     }

@@ -315,7 +315,6 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
     }
 
-    /// <returns>Null when nothing is there.</returns>
     static bool IsSameFile(FileStatus one, FileStatus other) =>
         (one.FileSystemMajor, one.FileSystemMinor, one.Inode) == (other.FileSystemMajor, other.FileSystemMinor, other.Inode);
 
