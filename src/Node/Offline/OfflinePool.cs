@@ -80,5 +80,9 @@ sealed class OfflinePool : IStoragePool
             throw Refusal.Conflict($"{living.Name} is alive but has no ovirt-spm host record: oVirt is running this pool, "
                 + "or a node is just starting. Send the request there.");
         }
+        if ((await membership.StrangersOnDiskAsync()).FirstOrDefault(now => !strange.Any(dead => dead.IsSameLife(now))) is { } joined)
+        {
+            throw Refusal.Conflict($"{joined.Name} joined during the wait, and has no ovirt-spm host record: oVirt is running this pool.");
+        }
     }
 }
