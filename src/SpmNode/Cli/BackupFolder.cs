@@ -182,7 +182,9 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         await (work.Since is null ? Task.CompletedTask : CheckBaseAsync(catalog, earlier, disk.Base, stop));
         // Another host with the same checkpoint name may have removed the empty folder.
         Directory.CreateDirectory(path, Private);
-        targets.Add(ExportTarget.At(file, replace: true));
+        // A file without a manifest was left by a killed backup. One that appears later belongs to a concurrent backup, and stays.
+        File.Delete(file);
+        targets.Add(ExportTarget.At(file, replace: false));
         var read = await copy(targets[^1].Path);
         var (plan, since) = (plans?[disk.Volume], disk.Base is null ? null : work.Since ?? planned!.Manifest.Checkpoint);
         var reason = plan is null || since is null ? plan?.WhyFull
