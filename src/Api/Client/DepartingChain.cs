@@ -26,7 +26,8 @@ static class DepartingChain
             {
                 throw Wrong($"volume {volume.Name} is not based on {below}");
             }
-            if (reply.ExtentBytes <= 0 || volume.AllocatedBytes <= 0 || volume.AllocatedBytes % reply.ExtentBytes != 0 || volume.AllocatedBytes > MostBytes)
+            var hasWholeExtents = reply.ExtentBytes > 0 && volume.AllocatedBytes > 0 && volume.AllocatedBytes % reply.ExtentBytes == 0;
+            if (!hasWholeExtents || volume.AllocatedBytes > MostBytes)
             {
                 throw Wrong($"volume {volume.Name} has {volume.AllocatedBytes} bytes in extents of {reply.ExtentBytes}");
             }

@@ -25,10 +25,12 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Timeout.InfiniteTimeSpan };
 
     /// <remarks>On one machine root may ask every node. Whoever is anybody here would be somebody there.</remarks>
-    public bool Takes(string url, Caller caller, bool followsRedirects = true) =>
-        !caller.IsAnybody && Uri.TryCreate(url, UriKind.Absolute, out var there)
-        && (!followsRedirects || caller.HasToken || caller.Role < Role.Admin || !NodeAddress.IsForOwnHostOnly(url))
-        && members.SpeaksTls(there.IdnHost, there.Port);
+    public bool Takes(string url, Caller caller, bool followsRedirects = true)
+    {
+        bool CanConnectDirectly() => followsRedirects && !caller.HasToken && caller.Role >= Role.Admin && NodeAddress.IsForOwnHostOnly(url);
+        return !caller.IsAnybody && Uri.TryCreate(url, UriKind.Absolute, out var there) && !CanConnectDirectly()
+            && members.SpeaksTls(there.IdnHost, there.Port);
+    }
 
     public async Task LookForAsync(string url, Caller caller)
     {

@@ -39,7 +39,10 @@ sealed class NodeAddress(string url, IPEndPoint listening)
             return true;
         }
         return told.Port == listening.Port && AddressOf(other) is { } address && address.AddressFamily == listening.AddressFamily
-            && (address.Equals(listening.Address) || IsOfEveryHost(address) && (IsAny(address) || IsAny(listening.Address)) && IsOfEveryHost(listening.Address));
+            && (address.Equals(listening.Address) || MatchesByWildcard(address));
+
+        bool MatchesByWildcard(IPAddress target) =>
+            IsOfEveryHost(target) && (IsAny(target) || IsAny(listening.Address)) && IsOfEveryHost(listening.Address);
     }
 
     /// <summary>What its own host's log says at start; null when nothing is to be said.</summary>

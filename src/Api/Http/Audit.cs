@@ -56,14 +56,24 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     public static void Leave(HttpContext context) => context.Features.Set(new Elsewhere());
 
     /// <remarks>The owner of a closed connection cannot be found: that is a client which gave up waiting.</remarks>
-    static bool IsRefused(HttpContext context) => context.Features.Get<Elsewhere>() is null
-        && !(context.RequestAborted.IsCancellationRequested && HttpMethods.IsGet(context.Request.Method)
-            && Access.CallerOf(context) is null)
-        && (context.Features.Get<Reason>() is not null || context.Response.StatusCode is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden);
+    static bool IsRefused(HttpContext context) => !IsSuppressed(context) && !IsAbandonedRead(context) && IsDenied(context);
 
-    static bool IsChange(HttpContext context) => !HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method)
-        && context.Features.Get<Elsewhere>() is null && context.Response.StatusCode is < 300 or >= 400 && Access.CallerOf(context) is { Role: not Role.Member }
-        && context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: { } route } && !amongHosts.Contains(route) && !route.EndsWith("/content", StringComparison.Ordinal);
+    static bool IsChange(HttpContext context) =>
+        !IsRead(context.Request) && !IsSuppressed(context) && context.Response.StatusCode is < 300 or >= 400
+        && Access.CallerOf(context) is { Role: not Role.Member } && IsAuditedRoute(context);
+
+    static bool IsRead(HttpRequest request) => HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+
+    static bool IsSuppressed(HttpContext context) => context.Features.Get<Elsewhere>() is not null;
+
+    static bool IsAbandonedRead(HttpContext context) =>
+        context.RequestAborted.IsCancellationRequested && HttpMethods.IsGet(context.Request.Method) && Access.CallerOf(context) is null;
+
+    static bool IsDenied(HttpContext context) => context.Features.Get<Reason>() is not null
+        || context.Response.StatusCode is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden;
+
+    static bool IsAuditedRoute(HttpContext context) => context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: { } route }
+        && !amongHosts.Contains(route) && !route.EndsWith("/content", StringComparison.Ordinal);
 
     void Refused(HttpContext context)
     {

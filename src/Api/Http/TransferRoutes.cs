@@ -92,9 +92,11 @@ static class TransferRoutes
         {
             throw Refusal.Invalid($"Content-Range '{http.Headers.ContentRange}' cannot be parsed; 'bytes FIRST-LAST/*' is expected.");
         }
-        if (range.To - range.From + 1 != length || (range.HasLength && range.Length != sizeBytes))
+        var hasWrongTotal = range.HasLength && range.Length != sizeBytes;
+        if (range.To - range.From + 1 != length || hasWrongTotal)
         {
-            throw Refusal.Invalid($"Content-Range '{http.Headers.ContentRange}' contradicts {(range.HasLength && range.Length != sizeBytes ? $"the announced size of {sizeBytes} bytes" : $"the {length} bytes of the body")}.");
+            var expected = hasWrongTotal ? $"the announced size of {sizeBytes} bytes" : $"the {length} bytes of the body";
+            throw Refusal.Invalid($"Content-Range '{http.Headers.ContentRange}' contradicts {expected}.");
         }
         return (range.From!.Value, length);
     }

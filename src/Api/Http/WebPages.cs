@@ -12,15 +12,17 @@ sealed class WebPages(IReadOnlyCollection<string> names)
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
         var request = context.Request;
-        if (IsElsewhere(request.Headers["Sec-Fetch-Site"]) && !IsLinkToPage(request) || request.Headers.Origin is { Count: > 0 } origin && !IsOwn(origin, request.Host))
+        bool IsCrossSiteFetch() => IsElsewhere(request.Headers["Sec-Fetch-Site"]) && !IsLinkToPage(request);
+        bool HasForeignOrigin() => request.Headers.Origin is { Count: > 0 } origin && !IsOwn(origin, request.Host);
+        if (IsCrossSiteFetch() || HasForeignOrigin())
         {
             return Denial.WriteAsync(context, StatusCodes.Status403Forbidden,
                 "cross-site request refused: it was sent by a web page of another site. Use 'spm' or curl.");
         }
         // An attacker's name that leads to this node makes his page one of ours to the browser. Browsers always say how an answer may be packed, and
         // no page can keep them from it; programs that do not are asked for no name. Nor is what is told to everybody: monitoring has names of its own.
-        if (context.Connection.LocalIpAddress is not null && request.Headers.AcceptEncoding.Count > 0 && !IsKnown(request.Host)
-            && request.Path.Value is not ("/healthz" or "/metrics" or "/metrics/pool"))
+        var mayBeBrowser = context.Connection.LocalIpAddress is not null && request.Headers.AcceptEncoding.Count > 0;
+        if (mayBeBrowser && !IsKnown(request.Host) && request.Path.Value is not ("/healthz" or "/metrics" or "/metrics/pool"))
         {
             return Denial.WriteAsync(
                 context, StatusCodes.Status421MisdirectedRequest,
