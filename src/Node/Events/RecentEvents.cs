@@ -31,8 +31,9 @@ sealed class RecentEvents
         lock (guard)
         {
             var chosen = asked.Choose(events);
-            return IsReady && (isWhole || asked.After >= events.Peek().Number || asked.Since > events.Peek().Time
-                || asked.After is null && chosen.Count == (asked.Limit ?? EventsRequest.UsualLimit)) ? chosen : null;
+            bool StartsInCache() => asked.After >= events.Peek().Number || asked.Since > events.Peek().Time;
+            bool FillsLimit() => asked.After is null && chosen.Count == (asked.Limit ?? EventsRequest.UsualLimit);
+            return IsReady && (isWhole || StartsInCache() || FillsLimit()) ? chosen : null;
         }
     }
 }

@@ -57,9 +57,12 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
 
     /// <summary>Why nothing that is sent from here to the SPM arrives there; null when it may.</summary>
     public string? Problem(LeaderView? seen) =>
-        seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId && membership.RecordOf(seen.OwnerId, seen.Generation) is { Url.Length: > 0 } record
-        && (address?.IsAnsweredHere(record.Url) == true && !IsThisMachine(record) || IsOutOfReach(record))
+        seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId
+        && membership.RecordOf(seen.OwnerId, seen.Generation) is { Url.Length: > 0 } record
+        && (LeadsBackHere(record) || IsOutOfReach(record))
         ? $"this host cannot get space for its guests: {OutOfReach(record)}" : null;
+
+    bool LeadsBackHere(HostRecord spm) => address?.IsAnsweredHere(spm.Url) == true && !IsThisMachine(spm);
 
     static string OutOfReach(HostRecord spm) =>
         $"the SPM, {KnownHost.Call(spm.Host, spm.Name)}, advertises the address {spm.Url}, which leads back to whichever host uses it. "

@@ -122,7 +122,8 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
             {
                 return acquired.LeaseVersion;
             }
-            if (!IsHeld(outcome) || left <= TimeSpan.Zero || (!waitForTheLiving && outcome is AcquireOutcome.OwnedByLiveHost or AcquireOutcome.SharedByLiveHosts))
+            var isHolderAlive = outcome is AcquireOutcome.OwnedByLiveHost or AcquireOutcome.SharedByLiveHosts;
+            if (!IsHeld(outcome) || left <= TimeSpan.Zero || (!waitForTheLiving && isHolderAlive))
             {
                 throw NotAcquired(outcome, wait, waitForTheLiving);
             }

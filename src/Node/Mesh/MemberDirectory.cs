@@ -59,7 +59,7 @@ sealed class MemberDirectory(
     public Peer? Find(HostGeneration life) =>
         // Another machine's loopback address leads back here.
         RecordOf(life) is { IsClosed: false, Address.Length: > 0 } record
-        && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(record.Address)}"))
+        && IsUsableFromHere(record, $"http://{NodeAddress.Bracketed(record.Address)}")
             ? new Peer(life, record.Address, record.Port) : null;
 
     public Peer? At(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there) && At(there.IdnHost, there.Port) is { } record
@@ -68,9 +68,14 @@ sealed class MemberDirectory(
     /// <summary>By the address in its host record. Of two lives there, or two machines whose loopback it is, the one that lives and that this host reaches.</summary>
     public MemberRecord? At(string host, int port) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
         record is { IsClosed: false } && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
-        && Uri.TryCreate(there.Url, UriKind.Absolute, out var url) && url.Port == port && url.IdnHost.Equals(host, StringComparison.OrdinalIgnoreCase)
-        && !IsOver(new HostGeneration(record.Host, record.Generation))
-        && (record.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(there.Url)));
+        && HasEndpoint(there.Url, host, port) && !IsOver(new HostGeneration(record.Host, record.Generation))
+        && IsUsableFromHere(record, there.Url));
+
+    static bool HasEndpoint(string url, string host, int port) => Uri.TryCreate(url, UriKind.Absolute, out var uri)
+        && uri.Port == port && uri.IdnHost.Equals(host, StringComparison.OrdinalIgnoreCase);
+
+    bool IsUsableFromHere(MemberRecord member, string url) =>
+        member.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(url);
 
     public bool IsOver(HostGeneration life) =>
         membership.Keeper?.Hosts.Find(life.Host) is { } seen

@@ -21,7 +21,8 @@ static class OfflineJoin
                 var membership = new Membership(ground, ports.Identity(id), timing, ports.BootClock, ports.Choice, guard: guard);
                 try
                 {
-                    if (membership.TryLockSector() && !membership.HasHeirs() && !await membership.IsHeldByOtherAsync() && await MayUseMapAsync(ground, membership.Identity))
+                    var isUnusedHere = membership.TryLockSector() && !membership.HasHeirs();
+                    if (isUnusedHere && !await membership.IsHeldByOtherAsync() && await MayUseMapAsync(ground, membership.Identity))
                     {
                         await membership.JoinAsync(stop);
                         return membership;

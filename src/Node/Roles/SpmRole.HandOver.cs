@@ -116,10 +116,13 @@ sealed partial class SpmRole
             followed = (seen.OwnerId, seen.LeaseVersion, Now);
         }
         var wishes = membership.Wishes;
-        if (succession is null || wishes.Preference == 0 || wishes.Maintenance || Sleep.IsClosed || seen.IsFree || !seen.IsReadable || health?.Illness is not null || !isolation.IsWell(Now)
-            || Now - followed.Since < RestInterval || Now - askedAt < AskInterval
-            || membership.Keeper?.Hosts.Find(seen.OwnerId) is not { State: HostState.Live }
-            || membership.RecordOf(seen.OwnerId, seen.Generation) is not { Url.Length: > 0 } owner || owner.Preference >= wishes.Preference)
+        bool WantsRole() => wishes.Preference != 0 && !wishes.Maintenance && !Sleep.IsClosed;
+        bool IsFit() => health?.Illness is null && isolation.IsWell(Now);
+        bool IsTooSoon() => Now - followed.Since < RestInterval || Now - askedAt < AskInterval;
+        bool IsSpmAlive() => membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Live };
+        if (succession is null || !WantsRole() || seen.IsFree || !seen.IsReadable || !IsFit() || IsTooSoon() || !IsSpmAlive()
+            || membership.RecordOf(seen.OwnerId, seen.Generation) is not { Url.Length: > 0 } owner
+            || owner.Preference >= wishes.Preference)
         {
             return;
         }

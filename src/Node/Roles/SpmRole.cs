@@ -199,13 +199,17 @@ sealed partial class SpmRole(
             ? $"quick takeover is suspended, because {obstacle}: a failed SPM is replaced only when it is proven dead" : null);
 
     /// <summary>A renewal comes every 2 T + 0.5 s, and is seen as much later.</summary>
-    string? Silence(LeaderView seen) =>
-        seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId && membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner
-        && owner.State != HostState.Free && owner.Generation == seen.Generation && Now - owner.Since > 2 * membership.Ground.Timing.RenewalInterval + TimeSpan.FromSeconds(2)
+    string? Silence(LeaderView seen) => IsHeldByOther(seen) && IsRenewalOverdue(seen)
         ? $"the SPM, {KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
             + $"another host takes over once it is proven dead, at most {membership.Ground.Timing.FailoverBound.TotalSeconds:0.#} s after "
             + "its last renewal"
         : null;
+
+    bool IsHeldByOther(LeaderView seen) => seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId;
+
+    bool IsRenewalOverdue(LeaderView seen) =>
+        membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner && owner.State != HostState.Free && owner.Generation == seen.Generation
+        && Now - owner.Since > 2 * membership.Ground.Timing.RenewalInterval + TimeSpan.FromSeconds(2);
 
     bool ShouldCampaign(LeaderView seen, SpmCondition condition)
     {
