@@ -35,8 +35,9 @@ sealed class IncomingDisks(AttachmentService disks)
                 (asking, askedAt) = (disks.PhaseAsync(first), host.Clock.GetTimestamp());
             }
             NoteMigration(incoming, phase);
-            if (phase != MigrationPhase.Arrived
-                && !incoming.Exists(one => host.Find(one.Volume) is { HeldWrites: > 0 } or { ReadOnly: false }))
+            var needsDisks = phase == MigrationPhase.Arrived
+                || incoming.Exists(one => host.Find(one.Volume) is { HeldWrites: > 0 } or { ReadOnly: false });
+            if (!needsDisks)
             {
                 continue;
             }
@@ -99,8 +100,9 @@ sealed class IncomingDisks(AttachmentService disks)
                 {
                     return;
                 }
-                if (refused.Reason != OutgoingDisks.Stays
-                    && !(await disks.Peers.IsDownAsync(source) && await disks.Peers.WriterAsync(first.Volume) is null))
+                var isFinal = refused.Reason == OutgoingDisks.Stays
+                    || await disks.Peers.IsDownAsync(source) && await disks.Peers.WriterAsync(first.Volume) is null;
+                if (!isFinal)
                 {
                     throw;
                 }

@@ -110,8 +110,9 @@ sealed class OutgoingDisks(AttachmentService disks)
             var yielded = leaving.FindAll(one => one.State == AttachmentState.Yielded);
             foreach (var one in leaving.Except(yielded))
             {
-                if (one.IsMigrating && runsHere
-                    || (round % 4 == 3 || one.HasEnded) && !await disks.Peers.HasAsync(one.Peer!.Value, one.Volume))
+                var hasFailed = one.IsMigrating && runsHere;
+                var isPeerCheckDue = round % 4 == 3 || one.HasEnded;
+                if (hasFailed || isPeerCheckDue && !await disks.Peers.HasAsync(one.Peer!.Value, one.Volume))
                 {
                     list.Update([one], now => now.State == AttachmentState.Writer ? now with { Peer = null, IsMigrating = false } : now);
                 }

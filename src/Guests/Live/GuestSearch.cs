@@ -91,7 +91,9 @@ sealed class GuestSearch(LiveHost host)
                     return new LiveGuest(host, asked, watch, orders);
                 }
                 // Once: a QEMU that hangs takes only a few connections.
-                if ((!listens || LibvirtAddress.DomainOf(asked.Qmp) is not null) && !(listens = await ListensAsync(asked.Qmp)))
+                var mustProbe = !listens || LibvirtAddress.DomainOf(asked.Qmp) is not null;
+                listens = !mustProbe || await ListensAsync(asked.Qmp);
+                if (!listens)
                 {
                     return null;
                 }

@@ -43,7 +43,9 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     public async Task<TaskReply> BeginAsync(GuestWork asked)
     {
         RefuseUnready();
-        if (asked is GuestWork.Move { To: var to } && !(Uri.TryCreate(to, UriKind.Absolute, out var address) && (address.Scheme == LocalSocket.Scheme || isHere(to))))
+        bool IsOnThisHost(string url) =>
+            Uri.TryCreate(url, UriKind.Absolute, out var address) && (address.Scheme == LocalSocket.Scheme || isHere(url));
+        if (asked is GuestWork.Move { To: var to } && !IsOnThisHost(to))
         {
             throw Refusal.Invalid("the disk of a running guest can only move to a pool that has a node on the guest's host, "
                 + $"'{host.Membership.Identity.Name}'. {to} is not on that host.");
@@ -144,8 +146,13 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         var ended = All.Where(task => task.Ended.IsCompleted).ToHashSet();
         var all = await host.Volumes.ReadAsync();
         var named = WorkCheck.Named(asked, all);
-        GuestTask? Same() => All.Except(ended).FirstOrDefault(task => task.Id == id
-            || task.Note.Kind == asked.Kind && (asked is GuestWork.Merge ? task.Note.Disks[0] == named[0].Uuid : asked is GuestWork.Migrate && task.Note.Guest == asked.Guest));
+        bool IsSameWork(TaskNote note) => note.Kind == asked.Kind && asked switch
+        {
+            GuestWork.Merge => note.Disks[0] == named[0].Uuid,
+            GuestWork.Migrate => note.Guest == asked.Guest,
+            _ => false,
+        };
+        GuestTask? Same() => All.Except(ended).FirstOrDefault(task => task.Id == id || IsSameWork(task.Note));
         try
         {
             if (Same() is { } same)

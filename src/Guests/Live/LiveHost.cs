@@ -58,12 +58,13 @@ sealed record LiveHost(
                 task.Waits(null);
                 return;
             }
-            catch (Refusal unsure) when (step is not LiveStep.End && !task.IsCancelled && (unsure.Silence is not null
-                || unsure is { Code: RefusalCode.NotLeader or RefusalCode.OutcomeUnknown } or { Reason: FailoverReasons.NoSpm }))
+            catch (Refusal unsure) when (step is not LiveStep.End && !task.IsCancelled && IsTransient(unsure))
             {
                 task.Waits(unsure.Reason == FailoverReasons.Interim ? unsure.Message : "no SPM is responding.");
             }
         }
+        static bool IsTransient(Refusal refusal) => refusal.Silence is not null
+            || refusal is { Code: RefusalCode.NotLeader or RefusalCode.OutcomeUnknown } or { Reason: FailoverReasons.NoSpm };
     }
 
     public Task<bool> IsDecidedAsync(GuestTask task) => verdicts.HasAsync(Id, task.Operation);

@@ -20,7 +20,9 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
     {
         var guest = await search.WithAsync(asked.Disks) ?? throw Unwatched;
         refuseBusy(guest.Name);
-        if (!(await guest.DisksAsync([], await host.Volumes.ReadAsync())).Select(disk => disk.Top.Uuid).ToHashSet().SetEquals(asked.Disks))
+        var written = await guest.DisksAsync([], await host.Volumes.ReadAsync());
+        var hasSameDisks = written.Select(disk => disk.Top.Uuid).ToHashSet().SetEquals(asked.Disks);
+        if (!hasSameDisks)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' and the QEMU that is waiting for it have different disks. "
                 + "Run 'spm guest migrate-prepare' again, for all of them.");

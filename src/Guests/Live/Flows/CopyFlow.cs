@@ -162,11 +162,13 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 await guest.Orders.FlushAsync(target.Node);
             }
             var left = (await guest.GraphAsync()).UncopiedBytes;
-            if ((await guest.Orders.JobsAsync()).FirstOrDefault(one => one.Id == job.Id) is not { Status: "ready" or "standby" } now || Work.GivesUp || await guest.Orders.RunStatusAsync() == "running")
+            var current = (await guest.Orders.JobsAsync()).FirstOrDefault(one => one.Id == job.Id);
+            if (current is not { Status: "ready" or "standby" } now || Work.GivesUp || await guest.Orders.RunStatusAsync() == "running")
             {
                 return false;
             }
-            idle = left == 0 && now is { IsBusy: false, Status: "ready" } && now.DoneBytes == now.TotalBytes ? idle + 1 : 0;
+            var isCaughtUp = left == 0 && now is { IsBusy: false, Status: "ready" } && now.DoneBytes == now.TotalBytes;
+            idle = isCaughtUp ? idle + 1 : 0;
         }
         return true;
     }

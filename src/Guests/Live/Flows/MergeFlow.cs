@@ -9,7 +9,9 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         RefuseExclusive(disks);
         var depth = disk.Volumes.TakeWhile(volume => volume.Uuid != Work.Note.Disks[0]).Count();
         var upper = ImageWork.Expect(disk.Volumes[depth], merge.ExpectedGeneration);
-        if (!merge.Pull && disk.Chain.Images.ElementAtOrDefault(depth + 1) is { } lower && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(Checkpoints.IsBroken))
+        var parentCannotGrow = !merge.Pull && disk.Chain.Images.ElementAtOrDefault(depth + 1) is { } lower
+            && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(Checkpoints.IsBroken);
+        if (parentCannotGrow)
         {
             // For a snapshot, and for a merge that has begun, the direction makes no difference to the user.
             merge = merge.SnapshotName is not null || disk.Volumes[depth + 1].Tags.PartOf is not null
@@ -94,7 +96,8 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         foreach (var volume in LiveMarks.Involved(upper, pool.All).Where(volume => Host.Find(volume.Uuid) is { ReadOnly: false }))
         {
-            await Host.Volumes.TurnAsync(volume.Uuid, SnapshotList.Above(volume, pool.All).All(above => hasSwitched && above.Uuid == goes) ? LayerUse.Top : LayerUse.Below);
+            var isTop = SnapshotList.Above(volume, pool.All).All(above => hasSwitched && above.Uuid == goes);
+            await Host.Volumes.TurnAsync(volume.Uuid, isTop ? LayerUse.Top : LayerUse.Below);
         }
     }
 
@@ -115,7 +118,8 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     /// <summary>libvirt writes a path of this host into headers; oVirt believes only uuids.</summary>
     async Task NameParentsAsync(LiveGuest guest, OpenChain chain)
     {
-        foreach (var (image, below) in chain.Images.Zip(chain.Images.Skip(1)).Where(pair => guest.VolumeOf(pair.First) is { } volume && Host.Find(volume) is { ReadOnly: false }))
+        bool IsWritable(OpenImage open) => guest.VolumeOf(open) is { } volume && Host.Find(volume) is { ReadOnly: false };
+        foreach (var (image, below) in chain.Images.Zip(chain.Images.Skip(1)).Where(pair => IsWritable(pair.First)))
         {
             await guest.Orders.TryAsync("change-backing-file", new { Device = chain.Root, ImageNodeName = image.Node, BackingFile = $"{guest.VolumeOf(below)}" });
         }

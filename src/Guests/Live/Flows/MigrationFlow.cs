@@ -18,7 +18,10 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         if (((GuestWork.Migrate)asked).Via is not { } via)
         {
-            if (await guest.Orders.RunStatusAsync() is not "inmigrate" and var status && (status == "postmigrate" || (await guest.Orders.MigrationAsync()).Status != "completed"))
+            var status = await guest.Orders.RunStatusAsync();
+            var isDestination = status == "inmigrate"
+                || status != "postmigrate" && (await guest.Orders.MigrationAsync()).Status == "completed";
+            if (!isDestination)
             {
                 throw Refusal.Conflict($"guest '{guest.Name}' is not the target of a migration: its QEMU is {status}.");
             }
@@ -76,7 +79,8 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
     {
-        if (Work.Note.IsForeign ? Work.GivesUp && arrivedAt is null && Waiting.Count > 0 : !Work.Note.HasStarted)
+        bool GaveUpBeforeArrival() => Work.GivesUp && arrivedAt is null && Waiting.Count > 0;
+        if (Work.Note.IsForeign ? GaveUpBeforeArrival() : !Work.Note.HasStarted)
         {
             return;
         }
@@ -220,7 +224,9 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var there = await source.AskPeerAsync(new PeerStep.Look(Disks));
         Work.Waits(null);
         Work.Progress = 0.99 * there.Progress;
-        if (Work.Note.HasStarted && (there.State is "failed" or "cancelled" or "none" || there is { State: "completed", Runs: true }))
+        var hasStopped = there.State is "failed" or "cancelled" or "none";
+        var wasResumedThere = there is { State: "completed", Runs: true };
+        if (Work.Note.HasStarted && (hasStopped || wasResumedThere))
         {
             Work.Failure = Refusal.Unavailable($"the migration failed: {there.Error ?? "it is not running on the other host"}.");
         }
