@@ -41,7 +41,8 @@ sealed class FileExport(string name, IImageFile file) : ReadOnlyExport
         {
             var (data, until) = at < file.SizeBytes ? file.RunAt(at) : (false, SizeBytes);
             // Status is told in whole sectors: one that is in part data is data.
-            until = data ? Math.Min(end, (until + Sector - 1) / Sector * Sector) : until >= file.SizeBytes ? end : Math.Min(end, until / Sector * Sector);
+            var alignedEnd = data ? (until + Sector - 1) / Sector * Sector : until >= file.SizeBytes ? end : until / Sector * Sector;
+            until = Math.Min(end, alignedEnd);
             if (until <= at)
             {
                 (data, until) = (true, Math.Min(end, at + Sector));

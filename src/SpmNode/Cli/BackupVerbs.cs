@@ -88,7 +88,8 @@ static class BackupVerbs
             {
                 throw Refusal.Invalid("--all, --keep and --full-every need --auto.");
             }
-            if (string.IsNullOrEmpty(parsed.GetValue(to)) != parsed.GetValue(serve) || work is { Disks: [], Guest: null })
+            var hasOneTarget = string.IsNullOrEmpty(parsed.GetValue(to)) == parsed.GetValue(serve);
+            if (!hasOneTarget || work is { Disks: [], Guest: null })
             {
                 throw Refusal.Invalid("specify disks or --guest, and either --to or --serve.");
             }
@@ -101,7 +102,9 @@ static class BackupVerbs
     static Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
     {
         var (kept, length) = (parsed.GetValue(keep), parsed.GetValue(fullEvery) ?? DefaultChainLength);
-        if (parsed.GetValue(all) != work is { Disks: [], Guest: null } || work is { Disks: not [], Guest: not null })
+        var namesNothing = work is { Disks: [], Guest: null };
+        var namesBoth = work is { Disks: not [], Guest: not null };
+        if (parsed.GetValue(all) != namesNothing || namesBoth)
         {
             throw Refusal.Invalid("specify either disks, --guest or --all.");
         }

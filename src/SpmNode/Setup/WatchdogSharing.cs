@@ -31,7 +31,8 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
                 ? ("none", "none, as for this host's other LUNs. If this host hangs, a late write may reach the LUN") : HostWatchdog.Find();
             return new(setting, words);
         }
-        if (used is not ['/', ..] || wanted is not (null or Wdmd) && wanted != used)
+        var wantsAnother = wanted is not (null or Wdmd) && wanted != used;
+        if (used is not ['/', ..] || wantsAnother)
         {
             return new(wanted ?? used!, wanted ?? $"{used}, shared with '{owner!.Name}'");
         }
