@@ -214,7 +214,9 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
             selected |= query == NbdProtocol.BaseAllocation || !set && query == "base:";
         }
 
-        if (!valid || !cursor.AtEnd || set && !session.StructuredReplies)
+        var isMalformed = !valid || !cursor.AtEnd;
+        var lacksStructuredReplies = set && !session.StructuredReplies;
+        if (isMalformed || lacksStructuredReplies)
         {
             await ReplyAsync(option, NbdOptionReply.Invalid, "malformed request, or no structured replies", stop);
             return;

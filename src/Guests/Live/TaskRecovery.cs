@@ -161,7 +161,8 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         foreach (var lower in all.Where(volume => volume is { IsUsable: true, Tags.PartOf: not null } && volume.Slot!.IsMerging()))
         {
             var above = SnapshotList.Above(lower, all).ToList();
-            if (above.Exists(volume => disks.Contains(volume.Uuid)) && above.TrueForAll(volume => volume.Mark is null) && !WasRefused(lower))
+            var hasRunningGuest = above.Exists(volume => disks.Contains(volume.Uuid));
+            if (hasRunningGuest && above.TrueForAll(volume => volume.Mark is null) && !WasRefused(lower))
             {
                 try
                 {

@@ -14,11 +14,10 @@ sealed class WorkCheck(LiveHost host)
         {
             throw Refusal.Invalid($"volume {twice.Key} is specified twice.");
         }
-        if (asked is GuestWork.Merge or GuestWork.Resize or GuestWork.Move ? named.Count != 1 : named.Count == 0 && asked.Guest is null)
+        var takesOneDisk = asked is GuestWork.Merge or GuestWork.Resize or GuestWork.Move;
+        if (takesOneDisk ? named.Count != 1 : named.Count == 0 && asked.Guest is null)
         {
-            throw Refusal.Invalid(asked is GuestWork.Merge or GuestWork.Resize or GuestWork.Move
-                ? $"a {asked.Kind} takes exactly one disk."
-                : "specify disks or a guest.");
+            throw Refusal.Invalid(takesOneDisk ? $"a {asked.Kind} takes exactly one disk." : "specify disks or a guest.");
         }
         return asked is GuestWork.Merge { SnapshotName: { } name } ? [SnapshotList.Find(SnapshotList.ChainOf(named[0], all), name).Upper] : named;
     }

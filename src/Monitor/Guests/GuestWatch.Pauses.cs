@@ -166,7 +166,8 @@ public sealed partial class GuestWatch
             return () =>
             {
                 // Somebody may have continued or stopped it since the look.
-                if (word == "io-error" && devices.Any(HasFailed) && before == runChanges && pause.Judge(Now) is PauseVerdict.Kill verdict)
+                var isSamePause = word == "io-error" && devices.Any(HasFailed) && before == runChanges;
+                if (isSamePause && pause.Judge(Now) is PauseVerdict.Kill verdict)
                     Quit(current, verdict.Stood);
                 else
                     killing = false;

@@ -209,7 +209,9 @@ public sealed record DiskWatch
         }
 
         // Not while growing or implausible: QEMU would report every single write.
-        if (!shouldGrow && !implausible && Trouble.Length == 0 && (SettingBytes ?? ThresholdBytes ?? 0) != (wanted ?? 0))
+        var mayArm = !shouldGrow && !implausible && Trouble.Length == 0;
+        var isThresholdOutdated = (SettingBytes ?? ThresholdBytes ?? 0) != (wanted ?? 0);
+        if (mayArm && isThresholdOutdated)
         {
             next = next with { SettingBytes = wanted ?? 0 };
             effects.Add(new DiskEffect.SetThreshold(NodeName, wanted ?? 0));

@@ -129,7 +129,8 @@ public sealed class SegmentTable
     static void Check(VolumeSegment segment, List<VolumeSegment> before)
     {
         var (device, offset, length) = segment;
-        if (length <= 0 || offset < 0 || offset % device.SectorSize != 0 || length % device.SectorSize != 0 || offset > device.SizeBytes - length)
+        var isAligned = offset % device.SectorSize == 0 && length % device.SectorSize == 0;
+        if (length <= 0 || offset < 0 || !isAligned || offset > device.SizeBytes - length)
         {
             throw new ArgumentException(
                 $"A segment of {length} bytes at {offset} is not sector-aligned or does not fit in {device.Name} ({device.SizeBytes} " +
@@ -144,7 +145,8 @@ public sealed class SegmentTable
 
         foreach (var other in before)
         {
-            if (ReferenceEquals(other.Device, device) && offset < other.DeviceOffsetBytes + other.LengthBytes && other.DeviceOffsetBytes < offset + length)
+            var overlaps = offset < other.DeviceOffsetBytes + other.LengthBytes && other.DeviceOffsetBytes < offset + length;
+            if (ReferenceEquals(other.Device, device) && overlaps)
             {
                 throw new ArgumentException(
                     $"Two segments of the volume overlap on {device.Name} near {offset}: the metadata is damaged.", nameof(segment));

@@ -31,7 +31,8 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         async Task TakeAsync(ILeavingChain leaving)
         {
             // A file is as long as it is; volume groups of other extents would waste, or lack, a part of each volume.
-            if (leaving.ExtentBytes != target.ExtentBytes && leaving.ExtentBytes != MovedVolume.FileUnitBytes && target.ExtentBytes != MovedVolume.FileUnitBytes)
+            var areBothOnLuns = leaving.ExtentBytes != MovedVolume.FileUnitBytes && target.ExtentBytes != MovedVolume.FileUnitBytes;
+            if (areBothOnLuns && leaving.ExtentBytes != target.ExtentBytes)
             {
                 throw Refusal.Conflict($"the extent sizes of the two domains differ ({leaving.ExtentBytes} and {target.ExtentBytes} bytes). Use 'spm volume export' and 'spm volume import'.");
             }

@@ -42,7 +42,9 @@ static class SnapshotList
     public static (VolumeInfo Upper, VolumeInfo Lower) Find(IReadOnlyList<VolumeInfo> chain, string? name)
     {
         var (wanted, disk) = (name?.Trim(), chain[0].Alias ?? chain[0].Name);
-        return Pairs(chain).Where(pair => wanted is not null && (SnapshotLabel.NameOf(pair.Lower) == wanted || pair.Lower.Alias == wanted || pair.Lower.Name.Equals(wanted, StringComparison.OrdinalIgnoreCase))).ToList() switch
+        bool Matches(VolumeInfo layer) =>
+            SnapshotLabel.NameOf(layer) == wanted || layer.Alias == wanted || layer.Name.Equals(wanted, StringComparison.OrdinalIgnoreCase);
+        return Pairs(chain).Where(pair => wanted is not null && Matches(pair.Lower)).ToList() switch
         {
             [var only] => only,
             [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list' shows its snapshots."),

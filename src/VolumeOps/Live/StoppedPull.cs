@@ -14,7 +14,8 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
         await work.RefuseTruncatedAsync([upper, lower]);
         await using var hold = await work.HoldAsync([upper, lower]);
         upper = ImageWork.Expect(work.Find(upper.Name), asked.ExpectedGeneration);
-        if (upper.Parent != lower.Uuid || work.ChildrenOf(upper).Count > 0 || upper.Slot?.Role == VolumeRole.Shared || work.IsInUse(upper))
+        var isNewestSnapshot = upper.Parent == lower.Uuid && work.ChildrenOf(upper).Count == 0;
+        if (!isNewestSnapshot || upper.Slot?.Role == VolumeRole.Shared || work.IsInUse(upper))
         {
             throw Refusal.Conflict($"'{asked.Snapshot}' is not the newest snapshot of an idle disk, so only a running guest can pull it. "
                 + "Delete it with 'spm snapshot delete'.");

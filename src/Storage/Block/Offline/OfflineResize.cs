@@ -46,7 +46,8 @@ static class OfflineResize
         var read = await lun.ReadGroupAsync();
         var group = read.Group ?? throw Refusal.Damaged($"{lun.Path}: {What}: the volume group cannot be read: {read.Problem}");
         var grown = await DeviceGrowth.PrepareAsync(lun, domain, group);
-        if (grown.Count > 0 && (read.UsedCopies != 2 || read.Copies.Any(copy => copy.State is not (CopyState.Current or CopyState.Ignored))))
+        var areCopiesCurrent = read.UsedCopies == 2 && read.Copies.All(copy => copy.State is CopyState.Current or CopyState.Ignored);
+        if (grown.Count > 0 && !areCopiesCurrent)
         {
             // What becomes the new copy has to be what every reader takes.
             throw Refusal.Conflict($"{lun.Path}: {What}: one of the metadata copies is not current. A node, or any command that writes, "

@@ -79,7 +79,9 @@ static partial class HostSetup
         var words = devices.Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal);
         foreach (var lun in luns)
         {
-            if (lun.PvUuid is { } uuid && words.Contains($"PVID={uuid}") || lun.Names.Any(name => words.Contains($"IDNAME={name}") || words.Contains($"DEVNAME={name}")))
+            var isListedByUuid = lun.PvUuid is { } uuid && words.Contains($"PVID={uuid}");
+            var isListedByName = lun.Names.Any(name => words.Contains($"IDNAME={name}") || words.Contains($"DEVNAME={name}"));
+            if (isListedByUuid || isListedByName)
             {
                 throw Refusal.Conflict($"{lun.Path} is in lvm2's devices file, so lvm2 opens it regardless of any filter. Remove it: "
                     + $"lvmdevices --deldev {lun.Path}");

@@ -55,7 +55,9 @@ static class CommitRecords
 
     static IEnumerable<JournalRecord> Granted(LogicalVolume? before, LogicalVolume after, long had)
     {
-        var tags = (before is null || before.Tags != after.Tags) && after.Tags.Sum(tag => tag.Length + 2) <= MaxTagBytes ? new EquatableList<string>(after.Tags) : (EquatableList<string>?)null;
+        var hasNewTags = before is null || before.Tags != after.Tags;
+        var recordsTags = hasNewTags && after.Tags.Sum(tag => tag.Length + 2) <= MaxTagBytes;
+        var tags = recordsTags ? new EquatableList<string>(after.Tags) : (EquatableList<string>?)null;
         var runs = after.Segments.Where(segment => segment.EndExtent > had && segment.IsLinear).Select(segment => Behind(segment, had)).ToList();
         for (var at = 0; at < runs.Count || (at == 0 && tags is not null); at += MaxRunsPerRecord)
         {

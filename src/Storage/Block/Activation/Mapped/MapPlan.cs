@@ -43,6 +43,7 @@ internal abstract record MapPlan
         {
             return new Refuse($"it is open {(present.ReadOnly ? "read-only" : "for writing")}: stop the program that uses it first");
         }
-        return !present.IsSuspended && !present.HasInactive && present.ReadOnly == readOnly && MapTable.IsSame(present.Live, wanted) ? new Keep() : new Mend();
+        var isSettled = !present.IsSuspended && !present.HasInactive;
+        return isSettled && present.ReadOnly == readOnly && MapTable.IsSame(present.Live, wanted) ? new Keep() : new Mend();
     }
 }

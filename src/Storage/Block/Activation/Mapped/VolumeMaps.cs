@@ -41,7 +41,9 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             var isOpen = !TailRemoval.TryRemove(mapper, identity);
             mayTurn |= isOpen && TailStack.WasStandby(mapper, identity);
             // Whoever has the volume's own map open goes on with that.
-            var holds = HoldsNew && mapsNew && (!readOnly || mayTurn) && (isOpen || isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 });
+            bool CanAddTail() => isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 };
+            var expectsWrites = !readOnly || mayTurn;
+            var holds = HoldsNew && mapsNew && expectsWrites && (isOpen || CanAddTail());
             if (mayTurn && !readOnly)
             {
                 // A former life ended between the change of its entry and that of its map.
@@ -148,7 +150,8 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
                 continue;
             }
             var volume = group.LogicalVolumes.FirstOrDefault(lv => lv.Uuid == found);
-            if (volume is not null && (SpecialVolumes.IsSpecial(volume.Name) || isCovered(volume)) || mapper.Find(uuid) is not { } map)
+            var isExpected = volume is not null && (SpecialVolumes.IsSpecial(volume.Name) || isCovered(volume));
+            if (isExpected || mapper.Find(uuid) is not { } map)
             {
                 continue;
             }

@@ -170,7 +170,8 @@ internal sealed class TailStack
 
     private void Open(long end)
     {
-        if (end == _chain.EndBytes && (!_chain.IsDropped || end == _sizeBytes || _reserveBytes is null))
+        var lacksHold = _chain.IsDropped && end != _sizeBytes && _reserveBytes is not null;
+        if (end == _chain.EndBytes && !lacksHold)
         {
             return;
         }
@@ -240,7 +241,8 @@ internal sealed class TailStack
             // No reserve until the next extend: the other host's guest may have written into the last extent.
             Open(Math.Min(_allocatedBytes, _sizeBytes));
         }
-        if (sizeBytes != _sizeBytes || readOnly && !(EndsGuest && IsDropped))
+        var hasTail = !(EndsGuest && IsDropped);
+        if (sizeBytes != _sizeBytes || readOnly && hasTail)
         {
             Drop();
             Reshape();
