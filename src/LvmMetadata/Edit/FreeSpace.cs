@@ -187,7 +187,8 @@ internal sealed class FreeSpace
         int? best = null;
         for (var pv = 0; pv < givable.Length; pv++)
         {
-            if (!givable[pv].Sizes.IsEmpty && givable[pv].Sizes.Max.Length >= length && (best is not { } other || givable[pv].Extents > givable[other].Extents))
+            var hasRoom = !givable[pv].Sizes.IsEmpty && givable[pv].Sizes.Max.Length >= length;
+            if (hasRoom && (best is not { } other || givable[pv].Extents > givable[other].Extents))
             {
                 best = pv;
             }

@@ -145,7 +145,10 @@ public sealed partial class VolumeGroupDraft
         {
             return new EditOutcome.Refused(refusal);
         }
-        if (there is null ? GroupRules.NewVolumeNameProblem(From.Name, name) is not null || id.IsEmpty || !IsNew(id) : there.EditRefusal is not null || there.Uuid != id)
+        var canTakeExtents = there is null
+            ? GroupRules.NewVolumeNameProblem(From.Name, name) is null && !id.IsEmpty && IsNew(id)
+            : there.EditRefusal is null && there.Uuid == id;
+        if (!canTakeExtents)
         {
             return new EditOutcome.Refused(
                 $"extents cannot be allocated to volume '{name}' ({id}): another volume has the same name or uuid, or this program " +

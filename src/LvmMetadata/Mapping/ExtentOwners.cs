@@ -37,7 +37,8 @@ public sealed class ExtentOwners
         }
 
         var device = group.PhysicalVolumes[index];
-        if (lengthBytes <= 0 || offsetBytes < device.ExtentStartBytes || lengthBytes > device.ExtentStartBytes + (device.ExtentCount * group.ExtentSizeBytes) - offsetBytes)
+        var isInDataArea = lengthBytes > 0 && offsetBytes >= device.ExtentStartBytes && lengthBytes <= group.EndOf(device) - offsetBytes;
+        if (!isInDataArea)
         {
             return $"bytes {offsetBytes} to {offsetBytes + lengthBytes} of {device.SectionName} are outside the data area";
         }

@@ -18,7 +18,9 @@ internal sealed record PvLayout(DiskArea First, DiskArea? Second, long ExtentSta
     {
         var extent = options.ExtentSizeBytes;
         problem = "";
-        if (extent < sectorSize || extent > (long)uint.MaxValue * 512 || (!long.IsPow2(extent) && extent % (128 << 10) != 0) || extent % sectorSize != 0 || extent < 1024)
+        var isInRange = extent >= Math.Max(sectorSize, 1024) && extent <= (long)uint.MaxValue * 512;
+        var isRound = long.IsPow2(extent) || extent % (128 << 10) == 0;
+        if (!isInRange || !isRound || extent % sectorSize != 0)
         {
             problem =
                 $"an extent size of {extent} bytes is not valid: it must be a power of two of at least 1 KiB or a multiple of 128 KiB, " +

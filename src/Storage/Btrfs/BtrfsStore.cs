@@ -194,7 +194,10 @@ sealed class BtrfsStore : ILocalStore
         var (drive, spaces) = (new DriveInfo(places.Root), BtrfsCalls.Spaces(places.Root));
         var total = spaces.Where(space => space.IsMetadata).Sum(space => space.TotalBytes);
         var used = spaces.Sum(space => space.IsReserve ? space.TotalBytes : space.IsMetadata ? space.UsedBytes : 0);
-        string[] warnings = used * 100 >= total * 80 && drive.TotalSize - spaces.Sum(space => space.RawBytes) < Math.Min(LeastUnassigned, drive.TotalSize / 5)
+        var isMetadataNearlyFull = used * 100 >= total * 80;
+        bool LacksUnallocatedSpace() =>
+            drive.TotalSize - spaces.Sum(space => space.RawBytes) < Math.Min(LeastUnassigned, drive.TotalSize / 5);
+        string[] warnings = isMetadataNearlyFull && LacksUnallocatedSpace()
             ? [$"{places.Root} has used {SizeText.Format(used)} of {SizeText.Format(total)} for metadata and cannot allocate more, "
                 + $"although {SizeText.Format(drive.AvailableFreeSpace)} is free for data: run 'btrfs balance start -dusage=20 "
                 + $"{places.Root}' before it fills up. If the balance runs out of space, delete volumes first"] : [];

@@ -57,7 +57,8 @@ sealed partial class FileActivator
     public Task CloseAsync(Guid volume, Guid? formerChild) => AloneAsync(async () =>
     {
         var files = formerChild is not null ? await domain.Storage.VolumesAsync() : null;
-        if (Find(volume) is { } there && (files is null || there.IsBelow && !active.Keys.Any(other => other != formerChild && files.Find(other)?.Parent == volume)))
+        bool HasOtherActiveChild(FileTable table) => active.Keys.Any(other => other != formerChild && table.Find(other)?.Parent == volume);
+        if (Find(volume) is { } there && (files is null || (there.IsBelow && !HasOtherActiveChild(files))))
         {
             await RemoveAsync([there]);
         }

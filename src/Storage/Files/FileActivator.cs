@@ -260,9 +260,12 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     /// <summary>A host that lives is believed. Of one that is gone the locks on the file tell.</summary>
     async Task RefuseUsedAsync(FileVolume volume, VolumeUser mine, IReadOnlyList<VolumeUser> others)
     {
-        foreach (var other in others.Where(other => other.Use == VolumeUse.Work || other.Use == VolumeUse.Exclusive || (mine.Use != VolumeUse.Read && other.Use != VolumeUse.Read)))
+        bool Conflicts(VolumeUser user) =>
+            user.Use is VolumeUse.Work or VolumeUse.Exclusive || (mine.Use != VolumeUse.Read && user.Use != VolumeUse.Read);
+        foreach (var other in others.Where(Conflicts))
         {
-            var isAlive = membership.Keeper?.Hosts.Find(other.HostId) is not { } host || (host.Generation == other.Generation && host.State is HostState.Live or HostState.Unknown or HostState.Unreadable);
+            var isAlive = membership.Keeper?.Hosts.Find(other.HostId) is not { } host
+                || (host.Generation == other.Generation && host.State is HostState.Live or HostState.Unknown or HostState.Unreadable);
             if (isAlive || domain.Storage.IsOpen(volume))
             {
                 var name = KnownHost.Call(other.HostId, (await membership.ReadRecordAsync(other.HostId))?.Name);

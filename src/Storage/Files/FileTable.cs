@@ -170,7 +170,9 @@ sealed class FileTable
             for (var at = 0; at < next.Count; at++)
             {
                 var info = next[at];
-                if (((info.Parent != Guid.Empty && below.Contains(info.Parent)) || (info.Tags.PartOf is { } part && below.Contains(part))) && below.Add(info.Uuid))
+                var dependsOnChanged = (info.Parent != Guid.Empty && below.Contains(info.Parent))
+                    || (info.Tags.PartOf is { } part && below.Contains(part));
+                if (dependsOnChanged && below.Add(info.Uuid))
                 {
                     next[at] = Joined(volumes[info.Uuid]) with { ImpliedDescription = info.ImpliedDescription };
                 }

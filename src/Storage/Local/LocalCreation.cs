@@ -54,7 +54,9 @@ sealed class LocalCreation(
         check(notes);
         if (there is not null)
         {
-            return outside is null && there.Notes.SizeBytes == notes.SizeBytes && there.Notes.Origin == notes.Origin && there.Notes.Content == notes.Content ? there
+            var isRepeatedRequest = outside is null && there.Notes.SizeBytes == notes.SizeBytes && there.Notes.Origin == notes.Origin
+                && there.Notes.Content == notes.Content;
+            return isRepeatedRequest ? there
                 : throw Refusal.Conflict($"volume {uuid} already exists. Delete it first, or choose another uuid.");
         }
         await space.RefuseFullAsync(request.Preallocate ? notes.SizeBytes : 0, notes.SizeBytes, $"volume {LocalDescription.Called(notes)} was not created");
@@ -123,7 +125,8 @@ sealed class LocalCreation(
     {
         var content = origin?.Notes.Content ?? (request.Format == "tree" ? VolumeContent.Tree : VolumeContent.Disk);
         var least = origin?.Notes.SizeBytes ?? 0;
-        var size = request.VirtualSizeBytes == 0 && (origin is not null || content == VolumeContent.Tree) ? least : store.RoundSize(LocalDescription.RoundSize(Checked(request.VirtualSizeBytes)));
+        var usesDefaultSize = request.VirtualSizeBytes == 0 && (origin is not null || content == VolumeContent.Tree);
+        var size = usesDefaultSize ? least : store.RoundSize(LocalDescription.RoundSize(Checked(request.VirtualSizeBytes)));
         if (size < least)
         {
             throw Refusal.Invalid($"{SizeText.Format(size)} is less than the {SizeText.Format(least)} of "

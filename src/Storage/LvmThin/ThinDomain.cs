@@ -134,7 +134,8 @@ static class ThinDomain
             await store.Lvm.RunAsync($"cannot remove the tags of {pool}", "lvchange", [.. Lvm.Remove(group.Pool.Tags), pool]);
             return $"{pool} was kept, because it contains volumes that do not belong to the domain: {string.Join(", ", others)}.";
         }
-        var rest = group.Group.LogicalVolumes.Where(volume => volume.IsVisible && volume.Name != group.Pool.Name && group.All.All(ours => ours.Name != volume.Name)).Select(volume => volume.Name).ToList();
+        bool IsForeign(LogicalVolume lv) => lv.IsVisible && lv.Name != group.Pool.Name && group.All.All(ours => ours.Name != lv.Name);
+        var rest = group.Group.LogicalVolumes.Where(IsForeign).Select(volume => volume.Name).ToList();
         if (rest.Count > 0 || !group.Pool.Tags.Contains(OwnGroup))
         {
             return $"volume group {name} was kept"

@@ -60,7 +60,8 @@ sealed class ThinDraft : IVolumeDraft
     {
         await EndTendingAsync();
         // Whatever else has this name is not ours: somebody may have been faster.
-        if (!isPublished && (await store.LookAsync()).All.FirstOrDefault(volume => volume.Name == name && !volume.IsFinished && volume.Notes.Uuid == notes.Uuid) is { } left)
+        bool IsThisDraft(ThinVolume volume) => volume.Name == name && !volume.IsFinished && volume.Notes.Uuid == notes.Uuid;
+        if (!isPublished && (await store.LookAsync()).All.FirstOrDefault(IsThisDraft) is { } left)
         {
             // What still has it open ends with whoever filled it; 'domain gc' and the next owner remove it then.
             await store.Lvm.TryAsync("lvremove", store.NameOf(left));

@@ -17,7 +17,10 @@ sealed class SpaceRules(VolumeTable volumes)
             return null;
         }
         var floor = FloorExtents(draft, use);
-        return floor > 0 && draft.FreeExtents - floor < more ? new EditOutcome.NoSpace(more, Math.Max(0, draft.FreeExtents - floor), Math.Min(floor, draft.FreeExtents)) : null;
+        var aboveReserve = draft.FreeExtents - floor;
+        return floor > 0 && aboveReserve < more
+            ? new EditOutcome.NoSpace(more, Math.Max(0, aboveReserve), Math.Min(floor, draft.FreeExtents))
+            : null;
     }
 
     /// <summary>R46: how many extents maintenance may take in this commit.</summary>

@@ -23,7 +23,8 @@ internal sealed unsafe class AllowedPaths(string list)
         {
             throw Refusal.Invalid($"cannot adopt '{file}': specify the absolute path of the file, without '..'.");
         }
-        var (folder, below) = Read().Select(one => (one, Path.GetRelativePath(one, file))).FirstOrDefault(one => one.Item2 != "." && !one.Item2.StartsWith("../", StringComparison.Ordinal) && one.Item2 != file);
+        bool IsInside(string relative) => relative != "." && !relative.StartsWith("../", StringComparison.Ordinal) && relative != file;
+        var (folder, below) = Read().Select(one => (one, Path.GetRelativePath(one, file))).FirstOrDefault(one => IsInside(one.Item2));
         if (folder is null)
         {
             throw Refusal.Conflict(

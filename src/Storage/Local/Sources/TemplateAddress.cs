@@ -46,7 +46,9 @@ sealed partial record TemplateAddress(string Typed, string Scheme, string User, 
         }
         int? port = Part("port") is { Length: > 0 } digits ? ushort.TryParse(digits, CultureInfo.InvariantCulture, out var number) ? number : -1 : null;
         // USER:12/34@HOST: a password with a slash that looks like a port and a path.
-        return port == -1 || (port is not null && !IsPlain(Part("scheme")) && Part("user").Length == 0 && Part("path").Contains('@', StringComparison.Ordinal)) ? null
+        var mayHidePassword = port is not null && !IsPlain(Part("scheme")) && Part("user").Length == 0
+            && Part("path").Contains('@', StringComparison.Ordinal);
+        return port == -1 || mayHidePassword ? null
             : new TemplateAddress(typed, Part("scheme"), Part("user"), Part("host"), port, Part("path"), Part("query"));
     }
 

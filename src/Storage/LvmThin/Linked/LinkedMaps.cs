@@ -62,11 +62,15 @@ sealed class LinkedMaps(DeviceMapper kernel)
     void Make(string uuid, string name, MapTarget wanted, bool readOnly)
     {
         var there = kernel.Find(uuid);
-        if (there is { HasLive: true, OpenCount: > 0 } && (there.ReadOnly != readOnly || there.Live is not [var live] || live with { LengthSectors = wanted.LengthSectors } != wanted))
+        bool DiffersAtMostInSize(MapState map) =>
+            map.ReadOnly == readOnly && map.Live is [var live] && live with { LengthSectors = wanted.LengthSectors } == wanted;
+        if (there is { HasLive: true, OpenCount: > 0 } && !DiffersAtMostInSize(there))
         {
             throw Refusal.Conflict($"map {name} is open and out of date: stop the program that uses it first.");
         }
-        if (there is { HasLive: true, IsSuspended: false, HasInactive: false } && there.ReadOnly == readOnly && there.Live is [var same] && same == wanted)
+        var isUpToDate = there is { HasLive: true, IsSuspended: false, HasInactive: false } && there.ReadOnly == readOnly
+            && there.Live is [var same] && same == wanted;
+        if (isUpToDate)
         {
             return;
         }

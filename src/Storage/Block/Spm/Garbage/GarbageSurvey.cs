@@ -34,7 +34,9 @@ static class GarbageSurvey
         var (kind, what) = volume.Tags.Initializing ? ("creation",
             "its creation did not complete") : ("removal", "it is marked for deletion");
         Garbage Left(string why) => new Garbage.Reported(kind, volume.Name, $"{what}; {why}");
-        if (volume.Has(VolumeProblemKind.WrongTag) || volume.Has(VolumeProblemKind.SharedSlot) || (volume.Tags.Initializing && volume.Tags.Image is not null))
+        var hasInconsistentTags = volume.Has(VolumeProblemKind.WrongTag) || volume.Has(VolumeProblemKind.SharedSlot)
+            || (volume.Tags.Initializing && volume.Tags.Image is not null);
+        if (hasInconsistentTags)
         {
             // Whoever wrote these wrote something else than an operation that was interrupted.
             return Left("its tags contradict that, each other, or those of another LV: check them (lvs -o +tags)");

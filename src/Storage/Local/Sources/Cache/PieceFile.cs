@@ -93,8 +93,9 @@ sealed class PieceFile : IDisposable
             return null;
         }
         var header = new byte[HeaderBytes];
-        if (RandomAccess.Read(file, header, 0) < HeaderBytes || !header.AsSpan(0, 8).SequenceEqual(Magic) || BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(SealAt)) != Crc32C.Of(header.AsSpan(0, SealAt))
-            || BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(VersionAt)) != Version)
+        var isIntact = RandomAccess.Read(file, header, 0) >= HeaderBytes && header.AsSpan(0, 8).SequenceEqual(Magic)
+            && BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(SealAt)) == Crc32C.Of(header.AsSpan(0, SealAt));
+        if (!isIntact || BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(VersionAt)) != Version)
         {
             file.Dispose();
             return null;
