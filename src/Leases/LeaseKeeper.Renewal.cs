@@ -72,8 +72,8 @@ public sealed partial class LeaseKeeper
 
         private async ValueTask<(LeaseLost? Lost, string? Failure)> RenewAsync()
         {
-            var (lost, failure) = keeper.isHurried() && keeper.clock.Now - lookedAt < keeper.timing.RenewalInterval
-                ? await LookAtOwnAsync() : await LookAsync();
+            var ownSectorSuffices = keeper.isHurried() && keeper.clock.Now - lookedAt < keeper.timing.RenewalInterval;
+            var (lost, failure) = ownSectorSuffices ? await LookAtOwnAsync() : await LookAsync();
             if (lost is not null || failure is not null)
             {
                 return (lost, failure);

@@ -96,7 +96,8 @@ public sealed partial class LeaseKeeper
                 $"host id {hostId} cannot be joined: an earlier write by this host is still in flight; check the paths to the storage");
         }
 
-        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsFormerLife, IsFormerLife is not null && Generation == 0);
+        var isRestart = IsFormerLife is not null && Generation == 0;
+        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsFormerLife, isRestart);
         JoinOutcome? outcome = null;
         try
         {

@@ -50,7 +50,8 @@ internal static unsafe class DeviceCalls
             for (long done = 0; done < request.LengthBytes;)
             {
                 var count = Libc.pread(descriptor, start + done, (nuint)(request.LengthBytes - done), request.OffsetBytes + done);
-                if (grows && count >= 0 && count < request.LengthBytes - done && request.OffsetBytes + done + count >= SizeOf(descriptor))
+                var isShort = count >= 0 && count < request.LengthBytes - done;
+                if (grows && isShort && request.OffsetBytes + done + count >= SizeOf(descriptor))
                 {
                     // Its end, perhaps in the middle of a sector.
                     request.Buffer!.GetSpan().Slice(request.BufferOffset + (int)(done + count), (int)(request.LengthBytes - done - count)).Clear();

@@ -128,8 +128,10 @@ public sealed record JournalBlock(
             BinaryPrimitives.ReadUInt32LittleEndian(bytes[76..]), BinaryPrimitives.ReadInt64LittleEndian(bytes[80..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[88..]));
         var carried = BinaryPrimitives.ReadInt32LittleEndian(bytes[104..]);
-        if (carried < 0 || carried > count || (carried > 0 && (flags & WholeFlag) == 0)
-            || ((flags & CommitFlag) == 0 && commit != default) || commit.SizeBytes < 0 || commit.FirstPlace < 0 || commit.SecondPlace < 0)
+        var hasBadCheckpoint = carried < 0 || carried > count || (carried > 0 && (flags & WholeFlag) == 0);
+        var hasBadCommit = ((flags & CommitFlag) == 0 && commit != default)
+            || commit.SizeBytes < 0 || commit.FirstPlace < 0 || commit.SecondPlace < 0;
+        if (hasBadCheckpoint || hasBadCommit)
         {
             return false;
         }

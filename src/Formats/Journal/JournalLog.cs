@@ -71,7 +71,8 @@ public sealed record JournalLog(SegmentHeader Header, ImmutableArray<JournalBloc
         {
             state.NumbersUsed(block.LastOperation);
             // What is carried over stands before what the commit itself brought, and does not depend on it.
-            foreach (var record in block == unsettled && !lastHappened ? block.Records.Take(block.CarriedRecords) : block.Records)
+            var isUncommitted = block == unsettled && !lastHappened;
+            foreach (var record in isUncommitted ? block.Records.Take(block.CarriedRecords) : block.Records)
             {
                 state.Apply(record);
             }

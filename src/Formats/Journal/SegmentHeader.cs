@@ -64,8 +64,9 @@ public sealed record SegmentHeader(Guid Pool, ulong Epoch, ulong Sequence, int I
         var (flags, offset) = (BinaryPrimitives.ReadUInt32LittleEndian(sector[52..]), BinaryPrimitives.ReadInt32LittleEndian(sector[72..]));
         var (epoch, sequence) = (BinaryPrimitives.ReadUInt64LittleEndian(sector[32..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[40..]));
         var before = new JournalPosition(BinaryPrimitives.ReadUInt64LittleEndian(sector[56..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[64..]), offset);
-        if (flags > BeginsEpochFlag || epoch == 0 || sequence == 0 || !SectorSeal.IsZero(sector[76..])
-            || offset is < 0 or > JournalGeometry.SegmentBytes || (before.Sequence == 0 && before != default) || before.Sequence >= sequence)
+        var hasBadPredecessor = offset is < 0 or > JournalGeometry.SegmentBytes
+            || (before.Sequence == 0 && before != default) || before.Sequence >= sequence;
+        if (flags > BeginsEpochFlag || epoch == 0 || sequence == 0 || !SectorSeal.IsZero(sector[76..]) || hasBadPredecessor)
         {
             return RecordError.BadField;
         }

@@ -34,7 +34,8 @@ public static class Qcow2End
         var (last, beyond) = await table.LastUsedAsync();
         var counted = last + 1;
         var known = Math.Max(header.ClustersOf(header.L1Offset + header.L1Bytes), header.ClustersOf(header.RefcountTableOffset + header.RefcountTableBytes));
-        if (!header.IsDirty && !header.IsCorrupt && !beyond && counted >= known)
+        var refcountsAreReliable = !header.IsDirty && !header.IsCorrupt && !beyond && counted >= known;
+        if (refcountsAreReliable)
         {
             return new ImageEnd(counted << header.ClusterBits, image.Reads, false, EndMethod.Refcounts);
         }

@@ -85,7 +85,8 @@ public static class Qcow2HeaderParser
         }
         foreach (var (offset, what) in new[] { (header.L1Offset, "L1"), (header.RefcountTableOffset, "refcount"), (header.SnapshotTableOffset, "snapshot") })
         {
-            if (!header.IsOnCluster(offset) && !(what == "snapshot" && header.Snapshots == 0) && !(what == "L1" && header.L1Entries == 0))
+            var isEmpty = (what == "snapshot" && header.Snapshots == 0) || (what == "L1" && header.L1Entries == 0);
+            if (!header.IsOnCluster(offset) && !isEmpty)
             {
                 throw new Qcow2Refused(Qcow2Fault.BadTable, $"the {what} table at {offset} is not cluster-aligned");
             }

@@ -48,8 +48,9 @@ internal sealed class OwnerWatch
     public bool IsGone(LeaderRecord sector, TimeSpan askedAt, TimeSpan answeredAt)
     {
         // A life ends at once by being given back, and a later one begins only after it is dead or gave up.
-        if (sector.OwnerId == (ulong)hostId
-            && (sector.OwnerGeneration > generation || (sector.OwnerGeneration == generation && sector.Timestamp == 0)))
+        var isSuperseded = sector.OwnerGeneration > generation;
+        var isReleased = sector.OwnerGeneration == generation && sector.Timestamp == 0;
+        if (sector.OwnerId == (ulong)hostId && (isSuperseded || isReleased))
         {
             return true;
         }

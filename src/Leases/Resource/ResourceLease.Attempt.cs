@@ -39,7 +39,8 @@ public sealed partial class ResourceLease
                     return Lost();
                 }
 
-                if (stop.IsCancellationRequested && steps.Phase is AcquirePhase.ReadAll or AcquirePhase.JudgeOwner or AcquirePhase.ReadLeader)
+                var isBetweenBallots = steps.Phase is AcquirePhase.ReadAll or AcquirePhase.JudgeOwner or AcquirePhase.ReadLeader;
+                if (stop.IsCancellationRequested && isBetweenBallots)
                 {
                     return await RetractAsync() is { } ghost ? Unknown(ghost)
                         : mayOwn ? Unknown("stopped while the lease recorded this host as its owner")
@@ -149,8 +150,8 @@ public sealed partial class ResourceLease
                     $"'{lease.resource}' is owned by host id {owner}, whose sector in the lockspace is damaged: {error.Explain()}"));
             }
 
-            if (watch.IsGone(record, askedAt, lease.clock.Now) || (await lease.IsReleasedByVoteAsync(leader)).Released
-                || (options.Depose != 0 && options.Depose == leader.LeaseVersion))
+            var mayDepose = options.Depose != 0 && options.Depose == leader.LeaseVersion;
+            if (watch.IsGone(record, askedAt, lease.clock.Now) || (await lease.IsReleasedByVoteAsync(leader)).Released || mayDepose)
             {
                 steps = steps.OwnerIsGone(lease.NowSeconds);
                 return await AwaitSharersAsync();

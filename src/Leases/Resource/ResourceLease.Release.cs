@@ -43,7 +43,8 @@ public sealed partial class ResourceLease
             return IoFailed(readFailure);
         }
 
-        if (ours.MayBeDeposed && error == RecordError.None && leader!.LeaseVersion > ours.Leader.LeaseVersion)
+        var isSuperseded = error == RecordError.None && leader!.LeaseVersion > ours.Leader.LeaseVersion;
+        if (ours.MayBeDeposed && isSuperseded)
         {
             // R37: the leader is the successor's, which is waiting for this vote.
             if (!StillUs(ours))
@@ -60,7 +61,7 @@ public sealed partial class ResourceLease
             return new ReleaseOutcome.Released(ByVoteOnly: true);
         }
 
-        if (ours.IsGivenBack && error == RecordError.None && leader!.LeaseVersion > ours.Leader.LeaseVersion && !NamesUs(leader, ours))
+        if (ours.IsGivenBack && isSuperseded && !NamesUs(leader!, ours))
         {
             // An earlier try got as far as the leader, and somebody has taken it since.
             Volatile.Write(ref held, null);
@@ -96,8 +97,9 @@ public sealed partial class ResourceLease
         var byVoteOnly = !stale && leader.WriteId != (ulong)keeper.HostId;
 
         // A lower version can only be a stalled write of an older grant; ours is the truth, and it goes back with it.
-        if (!byVoteOnly && (stale || leader.Timestamp != 0)
-            && await WriteLeaderAsync(Written(ours.Leader) with { Timestamp = 0, Flags = leader.Flags & ~LeaderFlags.ShortHold }) is { } leaderFailure)
+        var mustFreeLeader = !byVoteOnly && (stale || leader.Timestamp != 0);
+        var flags = leader.Flags & ~LeaderFlags.ShortHold;
+        if (mustFreeLeader && await WriteLeaderAsync(Written(ours.Leader) with { Timestamp = 0, Flags = flags }) is { } leaderFailure)
         {
             return IoFailed(leaderFailure);
         }

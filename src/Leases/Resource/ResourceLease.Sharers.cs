@@ -42,7 +42,8 @@ public sealed partial class ResourceLease
         /// <summary>Answers, or waits and looks again.</summary>
         private async ValueTask<AcquireOutcome?> SharedAsync(Sharing sharing)
         {
-            if (sharing.SeenAlive ? !options.WaitForLiveOwner : !options.WaitForDeadOwner && !options.WaitForLiveOwner)
+            var mayWait = options.WaitForLiveOwner || (options.WaitForDeadOwner && !sharing.SeenAlive);
+            if (!mayWait)
             {
                 return await OwnedAsync(new AcquireOutcome.SharedByLiveHosts(sharing.HostIds));
             }

@@ -104,8 +104,8 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
             {
                 var (node, isKnown) = (NodeOf(disk, layer), stats.TryGetValue(layer.Index ?? "", out var image));
                 var driver = layer.Type switch { "network" => "nbd", "block" => "host_device", _ => "file" };
-                nodes[node] = new(node, driver, FileOf(layer), disk.ReadOnly || depth > 0 && jobs[disk] is null, isKnown ? image.Threshold
-                    : null);
+                var isReadOnly = disk.ReadOnly || (depth > 0 && jobs[disk] is null);
+                nodes[node] = new(node, driver, FileOf(layer), isReadOnly, isKnown ? image.Threshold : null);
                 highest[node] = image.Highest;
                 sizes[node] = isKnown ? image.Capacity : last?.Devices.FirstOrDefault(one => one.NodeName == node)?.VirtualBytes ?? 0;
             }

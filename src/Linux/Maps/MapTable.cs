@@ -36,7 +36,9 @@ internal static class MapTable
         for (var i = 0; i < now.Count; i++)
         {
             var isLast = i == now.Count - 1;
-            if (now[i].Device != then[i].Device || now[i].Offset != then[i].Offset || (isLast ? now[i].Length > then[i].Length : now[i].Length != then[i].Length))
+            var hasMoved = now[i].Device != then[i].Device || now[i].Offset != then[i].Offset;
+            var lengthFits = isLast ? now[i].Length <= then[i].Length : now[i].Length == then[i].Length;
+            if (hasMoved || !lengthFits)
             {
                 return false;
             }

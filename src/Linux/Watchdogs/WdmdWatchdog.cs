@@ -177,7 +177,8 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         }
         var (fires, tests) = (WdmdMessage.FireTimeout(answer), WdmdMessage.TestInterval(answer));
         // It stops feeding when the expiry is nearer than its next test: one renewal that fails must not bring it there.
-        if (timing.Expiry - 2 * (timing.RenewalInterval + LeaseTiming.RenewalPause) <= tests)
+        var leftAfterOneFailure = timing.Expiry - 2 * (timing.RenewalInterval + LeaseTiming.RenewalPause);
+        if (leftAfterOneFailure <= tests)
         {
             return $"wdmd checks every {tests.TotalSeconds:0} s and stops feeding the watchdog when less than that is left; "
                 + $"8 T = {timing.Expiry.TotalSeconds:0} s leaves too little after one failed renewal. Use a watchdog device, "
