@@ -38,15 +38,18 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
     {
         var graph = await guest.GraphAsync();
-        if (pool.Marked.FirstOrDefault(overlay => guest.ChainWith(graph, overlay.Uuid) is { } chain && guest.ImageIn(chain, overlay.Parent) is null && guest.ChainWith(graph, overlay.Parent) is not null) is { } astray)
+        bool IsOpen(Guid volume) => guest.ChainWith(graph, volume) is not null;
+        bool IsOnWrongDisk(VolumeInfo overlay) =>
+            guest.ChainWith(graph, overlay.Uuid) is { } chain && guest.ImageIn(chain, overlay.Parent) is null && IsOpen(overlay.Parent);
+        if (pool.Marked.FirstOrDefault(IsOnWrongDisk) is { } misplaced)
         {
             await guest.Orders.RunAsync("stop");
-            throw Refusal.Damaged($"volume {astray.Name} was attached on top of the wrong disk of guest '{guest.Name}' instead of its "
+            throw Refusal.Damaged($"volume {misplaced.Name} was attached on top of the wrong disk of guest '{guest.Name}' instead of its "
                 + "parent, so the guest has been paused. Terminate it, revert to this snapshot, and correct its configuration.");
         }
         // Of a disk that was unplugged neither is in use, and the verdict stands.
-        var isTaken = pool.Marked.Any(overlay => guest.ChainWith(graph, overlay.Uuid) is not null)
-            || pool.Marked.All(overlay => guest.ChainWith(graph, overlay.Parent) is null) && await Host.IsDecidedAsync(Work);
+        var areUnplugged = !pool.Marked.Any(overlay => IsOpen(overlay.Parent));
+        var isTaken = pool.Marked.Any(overlay => IsOpen(overlay.Uuid)) || areUnplugged && await Host.IsDecidedAsync(Work);
         await (isTaken ? Host.DecideAsync(Work, true) : RetractAsync(guest));
         foreach (var overlay in pool.Marked)
         {
