@@ -156,7 +156,18 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     [JsonIgnore]
     public bool IsMerge => this is Merge or Collapse or Squash;
 
-    string ITaskRequest.Kind => this switch { Squash or Pull => "merge", Freeze => "snapshot", _ => GetType().Name.ToLowerInvariant() };
+    /// <summary>The released name of a type, which task kinds, events and OpenAPI schemas use.</summary>
+    public static string ReleasedName(Type change) =>
+        change == typeof(Freeze) ? "Freeze"
+        : change == typeof(Squash) ? "Squash"
+        : change == typeof(Share) ? "Share"
+        : change == typeof(Describe) ? "Describe"
+        : change.Name;
+
+    /// <summary>The name of the operation in events and messages.</summary>
+    public string OperationName() => ReleasedName(GetType()).ToLowerInvariant();
+
+    string ITaskRequest.Kind => this switch { Squash or Pull => "merge", Freeze => "snapshot", _ => OperationName() };
 
     bool ITaskRequest.IsLong => IsMerge || this is Pull;
 

@@ -60,7 +60,7 @@ static class Operators
         VolumeChange.Revert asked => $"snapshot revert {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange.Pull asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)} --pull",
         VolumeChange.Squash asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
-        VolumeChange asked => $"volume {asked.GetType().Name.ToLowerInvariant()} {Name(alias ?? asked.Volume)}",
+        VolumeChange asked => $"volume {asked.OperationName()} {Name(alias ?? asked.Volume)}",
         ReplicaRequest asked => $"volume copy {Name(asked.Volume)} from {asked.From}",
         ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",
         SpaceRequest { Takeover: { } mode } => $"domain set: takeover {mode}",

@@ -209,7 +209,7 @@ sealed class LocalStoragePool : IWorkingPool
                 throw Refusal.Unsupported(LocalDomain.NoChains);
             default:
                 throw Refusal.Unsupported("volumes on local storage are not part of a chain, so there is nothing to "
-                    + $"{change.GetType().Name.ToLowerInvariant()}: each uses space only for its own data, and releases it when deleted.");
+                    + $"{change.OperationName()}: each uses space only for its own data, and releases it when deleted.");
         }
     }
 

@@ -41,7 +41,12 @@ static partial class ApiDocumentMaker
             json.SerializerOptions.NumberHandling = JsonNumberHandling.Strict;
             WireJson.Options.Converters.ToList().ForEach(json.SerializerOptions.Converters.Add);
         });
-        services.AddOpenApi("v1", options => options.AddOperationTransformer(DescribeAsync).AddSchemaTransformer(GiveExampleAsync).AddDocumentTransformer(IntroduceAsync));
+        services.AddOpenApi("v1", options =>
+        {
+            options.CreateSchemaReferenceId = type => type.Type.BaseType == typeof(VolumeChange)
+                ? VolumeChange.ReleasedName(type.Type) : OpenApiOptions.CreateDefaultSchemaReferenceId(type);
+            options.AddOperationTransformer(DescribeAsync).AddSchemaTransformer(GiveExampleAsync).AddDocumentTransformer(IntroduceAsync);
+        });
         await using var provider = services.BuildServiceProvider();
         var made = await provider.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1").GetOpenApiDocumentAsync();
         var document = JsonNode.Parse(await made.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1))!;
