@@ -24,7 +24,7 @@ public sealed record AttachRequest(
 /// <param name="State"><c>none</c>, <c>writer</c>, <c>reader</c> or <c>incoming</c>.</param>
 /// <param name="Format"><c>qcow2</c> or <c>raw</c>.</param>
 /// <param name="Path">A link to the file or block device, or the NBD socket.</param>
-/// <param name="Uri">For <c>qemu-img</c>.</param>
+/// <param name="Uri">The disk's address for <c>qemu-img</c>.</param>
 /// <param name="Blockdev">QEMU's protocol node.</param>
 /// <param name="LibvirtType">The <c>type</c> of a libvirt disk element: <c>file</c>, <c>block</c> or <c>network</c>.</param>
 public sealed record AttachmentReply(
@@ -33,28 +33,28 @@ public sealed record AttachmentReply(
 
 /// <summary>One call of libvirt's qemu hook.</summary>
 /// <param name="Operation"><c>migrate</c>, <c>restore</c>, <c>prepare</c> or <c>release</c>; others are ignored.</param>
-/// <param name="Xml">Of the domain.</param>
+/// <param name="Xml">The XML of the libvirt domain.</param>
 public sealed record LibvirtHookRequest(string Operation, string Xml);
 
-/// <param name="Directory">Where this host has the paths of the disks.</param>
+/// <param name="Directory">The directory on this host that contains the permanent paths of the disks.</param>
 /// <param name="Disks">For <c>restore</c>: disk elements that replace those with the same target in the saved XML.</param>
 public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks = null);
 
-/// <summary>Adds a disk to a libvirt domain, or renews its element.</summary>
-/// <param name="Domain">Name or UUID.</param>
+/// <summary>Adds a disk to a libvirt domain, or updates its disk element.</summary>
+/// <param name="Domain">The name or UUID of the libvirt domain.</param>
 public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = false, bool ReadOnly = false);
 
-/// <param name="Target">For example, <c>vdb</c>.</param>
+/// <param name="Target">The disk's target device in the domain, such as <c>vdb</c>.</param>
 /// <param name="Live">The running guest has the disk.</param>
 public sealed record PlugDiskReply(string Domain, string Target, bool Live);
 
 /// <summary>Removes a disk from a libvirt domain. The disk stays in the pool.</summary>
-/// <param name="Domain">Name or UUID.</param>
+/// <param name="Domain">The name or UUID of the libvirt domain.</param>
 /// <param name="Disk">A disk of the pool, or its target in the domain, such as <c>vdb</c>.</param>
 public sealed record UnplugDiskRequest(string Domain, string Disk);
 
 /// <summary>One step of <c>spm guest import</c>.</summary>
-/// <param name="Domain">Name or UUID.</param>
+/// <param name="Domain">The name or UUID of the libvirt domain.</param>
 /// <param name="Step">
 /// <c>mirror</c> starts to copy a running guest's disks, and <c>pivot</c> switches it to the copies. <c>define</c> switches a stopped
 /// guest to volumes that the caller has filled. <c>wait</c> returns when earlier steps have completed.

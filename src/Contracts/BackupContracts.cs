@@ -1,8 +1,8 @@
 namespace OvirtSpm.Contracts;
 
 /// <summary>The outcome of an automatic backup, for the node's metrics.</summary>
-/// <param name="Since">Unless it succeeded: when another host last backed up these disks.</param>
-/// <param name="Excluded">The disks are no longer backed up, and leave the metric.</param>
+/// <param name="Since">If this host did not back the disks up: the time at which another host last did.</param>
+/// <param name="Excluded">The disks are excluded from backups, and are removed from the metric.</param>
 public sealed record BackupReport(IReadOnlyList<BackedUpDisk>? Disks, bool Succeeded, DateTimeOffset? Since = null, bool Excluded = false);
 
 /// <summary>A directory that backups were written to, so that the next backup can tell it from an empty mount point.</summary>

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Ask for one more device in the domain. Asking twice adds it once.</summary>
-/// <param name="Path">On the SPM's host, and either a LUN with a WWID or one of the node's configured devices.</param>
-/// <param name="Force">Even if a running host does not see it.</param>
+/// <summary>Adds a LUN to the domain. The request is idempotent.</summary>
+/// <param name="Path">The path on the SPM's host. It must be a LUN with a WWID, or one of the node's configured devices.</param>
+/// <param name="Force">Add the LUN even if a running host does not see it.</param>
 public sealed record AddDeviceRequest(string Path, bool Force = false) : IVolumeGroupRequest<AddDeviceReply>;
 
-/// <summary>What the domain has of one of its devices.</summary>
-/// <param name="BeforeBytes">In extents, as <paramref name="Bytes"/>.</param>
+/// <summary>The usable size of a LUN before and after a resize.</summary>
+/// <param name="BeforeBytes">The total size of the LUN's extents before the resize.</param>
 public sealed record ResizeDeviceReply(string Path, string PvUuid, long BeforeBytes, long Bytes);
 
-/// <param name="Path">Where the SPM's host sees it.</param>
-/// <param name="Added">False: it was one of the domain's devices already.</param>
-/// <param name="FreeBytes">Of the whole domain, as far as the SPM's host sees it.</param>
+/// <param name="Path">The LUN's path on the SPM's host.</param>
+/// <param name="Added">False if the LUN already belonged to the domain.</param>
+/// <param name="FreeBytes">The domain's free space on the LUNs that the SPM's host sees.</param>
 public sealed record AddDeviceReply(string Path, string PvUuid, bool Added, long SizeBytes, long TotalBytes, long FreeBytes, uint Seqno);
 
 /// <summary>Discard the next batch of free extents, from this position on. Repeating a request is harmless.</summary>
@@ -28,11 +28,11 @@ public sealed record ResizeDevicesRequest : IVolumeGroupRequest<IReadOnlyList<Re
 
 /// <summary>Stop allocating from a LUN, and move the next batch of its extents to the other LUNs.</summary>
 /// <param name="Device">Its path on the SPM's host, its path in <c>DomainReply</c>, or its PV UUID.</param>
-/// <param name="Cancel">Allocate from it again instead.</param>
+/// <param name="Cancel">Cancel the drain, and make the LUN allocatable again.</param>
 public sealed record DrainDeviceRequest(string Device, bool Cancel = false) : IVolumeGroupRequest<DrainDeviceReply>;
 
 /// <param name="MovedBytes">0 when nothing more can be moved.</param>
-/// <param name="LeftBytes">What volumes still use of the LUN.</param>
+/// <param name="LeftBytes">The space that volumes still occupy on the LUN.</param>
 /// <param name="Blocked">When nothing was moved: the volumes that remain.</param>
 public sealed record DrainDeviceReply(string Path, long MovedBytes, long LeftBytes, IReadOnlyList<BlockedVolume> Blocked);
 
@@ -54,9 +54,9 @@ public sealed record DeviceViewRequest(string? Candidate = null, string? Hint = 
     bool IPoolRequest.OnlyReads => true;
 }
 
-/// <param name="Generation">Of the host id; 0 while the host does not hold it.</param>
+/// <param name="Generation">The generation of the host id; 0 while the host does not hold it.</param>
 /// <param name="Stale">Why the host may still use extents that were moved; null when it does not.</param>
 public sealed record DeviceViewReply(string Domain, int HostId, ulong Generation, IReadOnlyList<SeenDevice> Devices, string? Stale = null);
 
-/// <param name="Bytes">0 when the host does not see it.</param>
+/// <param name="Bytes">The size of the LUN; 0 if the host does not see it.</param>
 public sealed record SeenDevice(string PvUuid, long Bytes, string Problem = "");

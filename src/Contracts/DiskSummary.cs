@@ -9,7 +9,7 @@ public sealed partial record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeRe
 {
     public string Name => Top.Alias ?? Top.Volume;
 
-    /// <summary>Including the snapshots, but not the template.</summary>
+    /// <summary>The space allocated to the disk and its snapshots, excluding its template.</summary>
     public long UsedBytes => Top.AllocatedBytes + Snapshots.Sum(snapshot => snapshot.AllocatedBytes);
 
     public IReadOnlyList<string> Hosts => HostsOf(Top);

@@ -1,24 +1,28 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Ask what a domain is: its space, timeouts and devices.</summary>
+/// <summary>Gets a domain's space, timeouts and devices.</summary>
 public sealed record GetDomainRequest : IVolumeGroupRequest<DomainReply>
 {
     bool IPoolRequest.OnlyReads => true;
 }
 
-/// <summary>Ask for everything on the LUN to be read and judged.</summary>
+/// <summary>Checks the domain's on-disk structures for damage.</summary>
 public sealed record CheckDomainRequest : IVolumeGroupRequest<CheckReport>
 {
     bool IPoolRequest.OnlyReads => true;
 }
 
 /// <summary>A domain. Sizes are bytes.</summary>
-/// <param name="Lun">Path of its first device, or of its directory, on the host that answers.</param>
-/// <param name="Adopted">It has the volume <c>spm</c>; false for a domain of oVirt, which is only read.</param>
-/// <param name="FailoverBoundSeconds">So long at most a crashed SPM is missing.</param>
-/// <param name="Kind"><c>block</c>: a volume group on LUNs · <c>file</c>: a directory, which has no volume group, extents or seqno · <c>btrfs</c>,
-/// <c>thin</c>: a host's own disk, which has no timeouts either.</param>
-/// <param name="Devices">The devices behind the first one.</param>
+/// <param name="Lun">The path of the domain's first device, or of its directory, on the responding host.</param>
+/// <param name="Adopted">
+/// The domain has the <c>spm</c> volume. False for an oVirt domain that has not been adopted, which is read-only.
+/// </param>
+/// <param name="FailoverBoundSeconds">The upper bound on the time from an SPM's crash until another host takes over.</param>
+/// <param name="Kind">
+/// <c>block</c>: a volume group on LUNs · <c>file</c>: a directory, which has no volume group, extents or seqno · <c>btrfs</c>,
+/// <c>thin</c>: local storage, which has no timeouts either.
+/// </param>
+/// <param name="Devices">The domain's devices, except the first.</param>
 /// <param name="Larger">Devices that have room for more extents than the domain uses.</param>
 /// <param name="DeposedHostId">Set while the SPM is interim: the former SPM, which may still write.</param>
 /// <param name="HasOpenTerm">The last full SPM has agreed to quick takeover.</param>
@@ -29,8 +33,10 @@ public sealed record DomainReply(
     string? Description = null, double FailoverBoundSeconds = 0, IReadOnlyList<DomainDeviceReply>? Devices = null, IReadOnlyList<DomainDeviceReply>? Larger = null,
     string Kind = "block", int? DeposedHostId = null, bool HasOpenTerm = false, int? FreeSlots = null);
 
-/// <param name="Bytes">What the domain uses of it; for a device that became larger, what it could use beside that.</param>
-/// <param name="Seen">By the host that answers.</param>
+/// <param name="Bytes">
+/// The total size of the device's extents. In the list of enlarged devices, the additional space that a resize would provide.
+/// </param>
+/// <param name="Seen">The responding host can see the device.</param>
 /// <param name="Draining">No space is allocated from it.</param>
 public sealed record DomainDeviceReply(
     string Path, long Bytes, bool Seen = true, string? PvUuid = null, long? UsedBytes = null, bool Draining = false);
@@ -38,7 +44,7 @@ public sealed record DomainDeviceReply(
 /// <param name="Ok">Nothing is damaged.</param>
 public sealed record CheckReport(bool Ok, IReadOnlyList<Finding> Findings);
 
-/// <param name="Place">What was looked at: <c>metadata</c>, <c>leases</c>, <c>volume</c> …</param>
+/// <param name="Place">The object that was checked, such as <c>metadata</c>, <c>leases</c> or <c>volume</c>.</param>
 public sealed record Finding(bool Ok, string Place, string Text)
 {
     public static Finding Fine(string place, string text) => new(true, place, text);
@@ -46,7 +52,7 @@ public sealed record Finding(bool Ok, string Place, string Text)
     public static Finding Wrong(string place, string text) => new(false, place, text);
 }
 
-/// <summary>Domains that one host has on its own disks.</summary>
+/// <summary>The kinds of domain on a host's local storage.</summary>
 static class LocalDomain
 {
     public const string Btrfs = "btrfs", Thin = "thin";

@@ -1,19 +1,19 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>What happened to the pool, in the order in which it was recorded: what other hosts tell comes a little later.</summary>
-/// <param name="After">Only events with higher numbers: the first ones behind it. Without it, the last ones.</param>
-/// <param name="Since">Only what happened then or later, by the clock of its host.</param>
+/// <summary>Lists the event log in recording order. Events from hosts other than the SPM are recorded with a short delay.</summary>
+/// <param name="After">Return the earliest events with a higher number. If omitted, the most recent events are returned.</param>
+/// <param name="Since">Return only events at or after this time, by the clock of the host where they occurred.</param>
 /// <param name="Kind">Only events of this kind.</param>
-/// <param name="Limit">The most that are answered.</param>
+/// <param name="Limit">The maximum number of events to return.</param>
 public sealed record EventsRequest(long? After = null, DateTimeOffset? Since = null, string? Kind = null, int? Limit = null) : IPoolRequest<IReadOnlyList<PoolEvent>>
 {
     public const int UsualLimit = 1000, MostLimit = 10_000;
 
     bool IPoolRequest.OnlyReads => true;
 
-    /// <summary>Those that were asked for.</summary>
-    /// <param name="events">All, the oldest first.</param>
-    /// <exception cref="Refusal">Impossible values were asked for.</exception>
+    /// <summary>Applies the request's filters and limit.</summary>
+    /// <param name="events">All events, oldest first.</param>
+    /// <exception cref="Refusal">The limit is out of range.</exception>
     public IReadOnlyList<PoolEvent> Choose(IEnumerable<PoolEvent> events)
     {
         if (Limit is < 1 or > MostLimit)
@@ -26,24 +26,27 @@ public sealed record EventsRequest(long? After = null, DateTimeOffset? Since = n
     }
 }
 
-/// <summary>One line of the pool's history. Stored on the LUN as this JSON: a field keeps its name and meaning for ever, and new ones may be absent.</summary>
-/// <param name="Number">Grows by one; null as long as the history on the LUN has not got it.</param>
-/// <param name="Time">By the clock of the host where it happened.</param>
-/// <param name="Kind">One of <see cref="EventKind"/>, or one of a later version.</param>
-/// <param name="Text">For people. It may have names that users chose: print it as text.</param>
+/// <summary>
+/// An entry in the pool's event log. This JSON is also the on-disk format: a field never changes its name or meaning, and older entries may
+/// lack newer fields.
+/// </summary>
+/// <param name="Number">The sequence number; null until the event is stored in the log.</param>
+/// <param name="Time">When the event occurred, by the clock of its host.</param>
+/// <param name="Kind">The type of event, such as <c>led</c> or <c>host-lost</c>. Later releases may add types.</param>
+/// <param name="Text">A human-readable message. It may contain names chosen by users, so display it as plain text.</param>
 /// <param name="Host">Name of the host where it happened.</param>
-/// <param name="Epoch">Of the SPM that it tells of.</param>
+/// <param name="Epoch">The epoch of the SPM that the event refers to.</param>
 /// <param name="Seconds">How long it took or lasted.</param>
-/// <param name="By">Who asked for it, as far as known.</param>
+/// <param name="By">The user who requested the change, if known.</param>
 public sealed record PoolEvent(
     long? Number, DateTimeOffset Time, string Kind, string Text, string? Host = null, int? HostId = null, ulong? Epoch = null,
     string? Volume = null, string? Guest = null, double? Seconds = null, string? By = null)
 {
-    /// <summary>Time and host are filled in where it is noted.</summary>
+    /// <summary>Creates an event. The time and the host are filled in when it is recorded.</summary>
     public static PoolEvent Of(string kind, string text) => new(null, default, kind, text);
 }
 
-/// <summary>What an event tells of.</summary>
+/// <summary>The values of <see cref="PoolEvent.Kind"/>.</summary>
 public static class EventKind
 {
     public const string
@@ -59,8 +62,8 @@ public static class EventKind
     ];
 }
 
-/// <summary>Events of another host, for the pool's history.</summary>
+/// <summary>Events that a host sends to the SPM for the event log.</summary>
 public sealed record EventNotice(IReadOnlyList<PoolEvent> Events);
 
-/// <param name="Taken">False: this node is not the SPM, and nothing was taken.</param>
+/// <param name="Taken">False if this node is not the SPM and has accepted none of the events.</param>
 public sealed record EventNoticeReply(bool Taken);

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>The values of <see cref="Refusal.Reason"/> for requests that met a change of SPM.</summary>
+/// <summary>The values of <see cref="Refusal.Reason"/> for requests that failed because of a failover.</summary>
 public static class FailoverReasons
 {
     /// <summary>The node knows of no SPM at the moment.</summary>

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Ask for what crashes left behind.</summary>
+/// <summary>Lists or removes the leftovers of crashes.</summary>
 /// <param name="Collect">Remove what is proven to be unused; false: a dry run that writes nothing.</param>
 public sealed record GarbageRequest(bool Collect) : IPoolRequest<GarbageReply>
 {
@@ -8,13 +8,13 @@ public sealed record GarbageRequest(bool Collect) : IPoolRequest<GarbageReply>
 }
 
 /// <summary>What a crash, or another program, left in a domain.</summary>
-/// <param name="Items">In the order in which they are collected.</param>
+/// <param name="Items">The items, in the order in which they are collected.</param>
 public sealed record GarbageReply(IReadOnlyList<GarbageItem> Items);
 
 /// <param name="Kind"><c>creation</c>, <c>removal</c>, <c>slots</c>, <c>lease</c>, <c>activation</c>; <c>volume</c> is never collected.</param>
-/// <param name="Place">Which volume, slots, record or host id.</param>
+/// <param name="Place">The affected volume, slots, record or host id.</param>
 /// <param name="Reason">Why it is listed.</param>
-/// <param name="Action">What collecting it does; null for what is only reported.</param>
-/// <param name="Outcome">What became of it; null in a dry run and for what is only reported.</param>
-/// <param name="Collected">It is gone.</param>
+/// <param name="Action">What collecting the item does; null if it is only reported.</param>
+/// <param name="Outcome">The result of collecting the item; null in a dry run, or if it is only reported.</param>
+/// <param name="Collected">The item has been removed.</param>
 public sealed record GarbageItem(string Kind, string Place, string Reason, string? Action, string? Outcome = null, bool Collected = false);

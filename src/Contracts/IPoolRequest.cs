@@ -2,23 +2,25 @@ using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>One thing that a pool can be asked. HTTP, the command line and verbs without a node carry the same record.</summary>
+/// <summary>A request to a pool. The HTTP API, the CLI and offline commands all use the same records.</summary>
 interface IPoolRequest
 {
-    /// <summary>Any host answers it by reading the LUN: without the SPM, a lease or a write.</summary>
+    /// <summary>Any host can serve the request by reading the storage; it needs no SPM, lease or write.</summary>
     [JsonIgnore]
     bool OnlyReads => false;
 
-    /// <summary>For callers that do not know the type of the answer.</summary>
+    /// <summary>Sends the request to a pool, for callers that do not know the reply type.</summary>
     Task<object> AskAsync(IStoragePool pool, IProgress<double>? progress = null, CancellationToken stop = default);
 }
 
-/// <summary>What every kind of pool answers.</summary>
+/// <summary>A pool request with a typed reply.</summary>
 interface IPoolRequest<TReply> : IPoolRequest
 {
     async Task<object> IPoolRequest.AskAsync(IStoragePool pool, IProgress<double>? progress, CancellationToken stop) =>
         (await pool.AskAsync(this, progress, stop))!;
 }
 
-/// <summary>What only a pool on a volume group answers.</summary>
+/// <summary>
+/// A request for a feature of block domains. This is only a marker: other storage kinds serve some of these requests, too.
+/// </summary>
 interface IVolumeGroupRequest<TReply> : IPoolRequest<TReply>;

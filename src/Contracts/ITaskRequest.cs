@@ -1,17 +1,17 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>A request that may take as long as copying a disk does, so that it can run as a task.</summary>
+/// <summary>A request that can run as a task, because it may take as long as copying a disk.</summary>
 interface ITaskRequest : IPoolRequest
 {
-    /// <summary>What the list of tasks calls it.</summary>
+    /// <summary>The operation's name in the task list.</summary>
     string Kind { get; }
 
     string Volume { get; }
 
-    /// <summary>R24: the id of this request, the same whenever it is sent again; null for a caller that counts none.</summary>
+    /// <summary>R24: the request id, which stays the same on every retry; null if the caller assigns no ids.</summary>
     string? Request { get; }
 
-    /// <summary>It copies, empties or merges contents: it becomes a task also when its caller waits for the answer.</summary>
+    /// <summary>The request copies, wipes or merges data, so it runs as a task even if the caller waits for the reply.</summary>
     bool IsLong { get; }
 
     /// <summary>Why it cannot be cancelled; null when it can.</summary>

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Also told why nothing moves on.</summary>
+/// <summary>A progress sink that can also show what the operation is waiting for.</summary>
 interface IWaitProgress : IProgress<double>
 {
     void Waits(string why);

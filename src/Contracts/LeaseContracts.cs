@@ -1,39 +1,39 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Ask for the leases that users named.</summary>
+/// <summary>Lists the named leases.</summary>
 public sealed record ListLeasesRequest : IVolumeGroupRequest<IReadOnlyList<LeaseReply>>
 {
     bool IPoolRequest.OnlyReads => true;
 }
 
-/// <summary>Ask for a new named lease.</summary>
-/// <param name="Request">The same whenever the same request is sent again: an answer that was lost on its way is given again.</param>
+/// <summary>Creates a named lease.</summary>
+/// <param name="Request">The request id. A retry with the same id succeeds even if the first reply was lost.</param>
 public sealed record CreateLeaseRequest(string Name, string? Request = null) : IVolumeGroupRequest<LeaseReply>;
 
-/// <summary>Ask for a new index of the named leases, made from the leases that are on the LUN.</summary>
+/// <summary>Rebuilds the index of named leases from the leases on the storage.</summary>
 public sealed record RebuildLeasesRequest : IVolumeGroupRequest<RebuildLeasesReply>;
 
-/// <summary>Ask which host ids are in use and who holds the SPM lease, as the LUN says it.</summary>
+/// <summary>Reads from the storage which host ids are in use and which host holds the SPM lease.</summary>
 public sealed record ShowLeasesRequest : IVolumeGroupRequest<HeldLeasesReply>
 {
     bool IPoolRequest.OnlyReads => true;
 }
 
-/// <summary>One lease that users named, as it stands on disk.</summary>
-/// <param name="OffsetBytes">In the volume <c>xleases</c>.</param>
+/// <summary>The on-disk state of a named lease.</summary>
+/// <param name="OffsetBytes">The lease's offset in the <c>xleases</c> volume.</param>
 /// <param name="State"><c>free</c>, <c>held</c> (also by a host that may be dead), <c>shared</c>, <c>updating</c> or <c>damaged</c>.</param>
 /// <param name="OwnerId">Host id of the holder; null when free.</param>
-/// <param name="OwnerName">From the holder's host record or its host id's sector.</param>
-/// <param name="Version">Grows with every change of hands; 0: never held.</param>
+/// <param name="OwnerName">The holder's name, from its host record or its host id sector.</param>
+/// <param name="Version">The lease version, which increases with every change of owner; 0 if the lease was never held.</param>
 public sealed record LeaseReply(
     string Name, long OffsetBytes, string State, int? OwnerId, ulong? Generation, string? OwnerName, ulong? Version, string? Problem);
 
-/// <summary>The index of named leases, made again.</summary>
+/// <summary>The result of rebuilding the index of named leases.</summary>
 /// <param name="Names">The leases that can be found by name.</param>
-/// <param name="Unnamed">One message for each lease that is there and cannot be found by name.</param>
+/// <param name="Unnamed">One message for each lease that exists but cannot be found by name.</param>
 public sealed record RebuildLeasesReply(IReadOnlyList<string> Names, IReadOnlyList<string> Unnamed);
 
-/// <summary>The leases of the hosts, and that of the SPM.</summary>
+/// <summary>The host id leases and the SPM lease.</summary>
 /// <param name="Hosts">Host ids that were ever used, and damaged ones.</param>
 /// <param name="Error">Why the SPM lease cannot be read; null when it can.</param>
 /// <param name="Owner">Host id of the SPM, or of the last one while <paramref name="Timestamp"/> is 0.</param>
@@ -41,8 +41,8 @@ public sealed record RebuildLeasesReply(IReadOnlyList<string> Names, IReadOnlyLi
 public sealed record HeldLeasesReply(
     string Lockspace, IReadOnlyList<HostLeaseReply> Hosts, string Resource, string? Error, ulong? Owner, ulong? Generation, ulong? Version, ulong? Timestamp);
 
-/// <param name="OffsetBytes">Of its sector in the volume <c>ids</c>.</param>
+/// <param name="OffsetBytes">The offset of the host id's sector in the <c>ids</c> volume.</param>
 /// <param name="Error">What is wrong with the sector; null when it can be read.</param>
-/// <param name="Timestamp">0: given back.</param>
+/// <param name="Timestamp">The timestamp of the last renewal; 0 if the host id was released.</param>
 public sealed record HostLeaseReply(
     int HostId, string? Error, string? Name, ulong? Generation, ulong? Timestamp, int? IoTimeoutSeconds, long OffsetBytes);

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>Hands each line on at once, on the thread that wrote it.</summary>
+/// <summary>A logger that writes each line synchronously, on the calling thread.</summary>
 sealed class LineLog(Action<LogLevel, string> write) : ILogger
 {
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;

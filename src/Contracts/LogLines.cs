@@ -2,16 +2,18 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>Lines for the administrator of a node. Their text is written as it is: names of guests and volumes may have braces.</summary>
+/// <summary>
+/// Writes to the node's log. The text is not treated as a message template, because guest and volume names may contain braces.
+/// </summary>
 static class LogLines
 {
-    /// <summary>What a node does.</summary>
+    /// <summary>Logs normal activity.</summary>
     public static void Say(this ILogger log, string line) => log.Tell(LogLevel.Information, line);
 
-    /// <summary>What needs a person's eye.</summary>
+    /// <summary>Logs a condition that needs an operator's attention.</summary>
     public static void Warn(this ILogger log, string line) => log.Tell(LogLevel.Warning, line);
 
-    /// <summary>What lost something, or ends the node or its machine.</summary>
+    /// <summary>Logs a failure that loses something, or that stops the node or its host.</summary>
     public static void Fail(this ILogger log, string line) => log.Tell(LogLevel.Error, line);
 
     public static void Tell(this ILogger log, LogLevel level, string line) => log.Log(level, default, line, null, static (text, _) => text);

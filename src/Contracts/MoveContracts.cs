@@ -1,10 +1,10 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Asks the SPM of the domain that a volume goes to.</summary>
-/// <param name="From">A node of the pool that it leaves, as the SPM that is asked reaches it.</param>
-/// <param name="Volume">Uuid, unique prefix of it, or alias, as it is there; all below it goes along.</param>
-/// <param name="Request">As in <see cref="CreateVolumeRequest"/>.</param>
-/// <param name="Token">With which the pool that it leaves may be asked.</param>
+/// <summary>Moves a volume between domains. The request is sent to the SPM of the destination.</summary>
+/// <param name="From">The address of a node of the source pool. The destination's SPM must be able to reach it.</param>
+/// <param name="Volume">The volume's UUID, unique UUID prefix or alias in the source pool. Its backing chain moves with it.</param>
+/// <param name="Request">The request id, which must stay the same on every retry; optional.</param>
+/// <param name="Token">An access token for the source pool.</param>
 public record ArrivalRequest(string From, string Volume, string? Request = null, string? Token = null)
     : IPoolRequest<VolumeReply>, ITaskRequest
 {
@@ -22,22 +22,29 @@ public record ArrivalRequest(string From, string Volume, string? Request = null,
 public sealed record ReplicaRequest(string From, string Volume, string? Request = null, string? Token = null)
     : ArrivalRequest(From, Volume, Request, Token);
 
-/// <summary>Asks the SPM of the domain that a volume leaves: it is kept as it is and can be read until the transfer is finished, and is then removed.</summary>
-/// <param name="From">The domain that is meant: an address may be another pool's by now.</param>
-/// <param name="Request">R24: the id of this departure, a new one for each.</param>
+/// <summary>
+/// Starts a move on the SPM of the source domain. The volume stays unchanged and readable until the transfer is finished, and is then
+/// removed.
+/// </summary>
+/// <param name="From">The UUID of the source domain, in case the address has passed to another pool.</param>
+/// <param name="Request">R24: the request id. Each departure needs a new one.</param>
 /// <param name="Stays">The volume is only read, and stays in its domain.</param>
 public sealed record DepartureRequest(string Volume, Guid From, string Request, bool Stays = false);
 
-/// <param name="Domain">Whose SPM says so: an answer that is none of ours would read as "not there".</param>
-/// <param name="Transfer">Null, with nothing else: the SPM has no such volume. Said under its fence: whoever hears it may take its copy for the only one.</param>
-/// <param name="Volumes">Leaf first.</param>
+/// <param name="Domain">
+/// The responding SPM's domain. Callers check it, because an unrelated JSON response would otherwise parse as "no such volume".
+/// </param>
+/// <param name="Transfer">
+/// The transfer id; null if the volume does not exist. The SPM checks its fence before it reports that, so the caller can rely on it.
+/// </param>
+/// <param name="Volumes">The volumes of the chain, leaf first.</param>
 /// <param name="Stays">Confirms that finishing the transfer removes nothing.</param>
 /// <param name="Template">The template below the last volume.</param>
 public sealed record DepartureReply(
     Guid Domain, string? Transfer, long ExtentBytes, IReadOnlyList<DepartingVolumeReply> Volumes, bool Stays = false,
     Guid? Template = null);
 
-/// <param name="Slot">What is said of it, as it lies in its slot.</param>
+/// <param name="Slot">The volume's metadata, in the on-disk format of a slot.</param>
 public sealed record DepartingVolumeReply(Guid Volume, long AllocatedBytes, byte[] Slot);
 
 /// <summary>Points the libvirt domains of a host to a disk that has moved into this storage domain.</summary>

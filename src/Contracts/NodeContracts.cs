@@ -1,17 +1,23 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>What a node says of itself. Durations are seconds.</summary>
-/// <param name="LeaseMarginSeconds">Time left in which this host may act, if it never renewed again; 1e9 on a host's own disk, where nothing has to be renewed.</param>
+/// <summary>The status of a node. Durations are in seconds.</summary>
+/// <param name="LeaseMarginSeconds">
+/// The time until this host's lease deadline if no further renewal succeeds; 1e9 on local storage, which has no lease.
+/// </param>
 /// <param name="Watchdog"><c>none (unsafe)</c> unless a watchdog would reset this host when it hangs.</param>
-/// <param name="Space">Only the SPM's answer has it.</param>
-/// <param name="Url">Where this node tells other hosts that it answers.</param>
-/// <param name="OwnHostOnly">No other host can use that address.</param>
-/// <param name="LeaderSilentSeconds">Since the SPM's lease was last seen to be renewed; null when this node is the SPM, or there is none.</param>
-/// <param name="LeaderOutOfReach">The SPM is on another machine and tells an address that only its own host can use.</param>
-/// <param name="Time">By this host's clock.</param>
-/// <param name="Ranked">The same warnings, with how bad each is.</param>
-/// <param name="Kind">Of the domain, as in <see cref="DomainReply"/>. On a host's own disk one node is the only one: it leads without a lease.</param>
-/// <param name="StaleWrites">Writes of a former SPM that landed late on the metadata, were found and replaced from memory.</param>
+/// <param name="Space">The pool's space. Only the SPM reports it.</param>
+/// <param name="Url">The address that this node advertises to other hosts.</param>
+/// <param name="OwnHostOnly">The advertised address cannot be used from another host.</param>
+/// <param name="LeaderSilentSeconds">
+/// The time since this node last saw the SPM renew its lease; null if this node is the SPM, or there is none.
+/// </param>
+/// <param name="LeaderOutOfReach">The SPM is on another machine, and advertises an address that works only on that machine.</param>
+/// <param name="Time">The current time on this host.</param>
+/// <param name="Ranked">The warnings, each with its severity.</param>
+/// <param name="Kind">
+/// The storage kind: <c>block</c>, <c>file</c>, <c>btrfs</c> or <c>thin</c>. A local domain has a single node, which leads without a lease.
+/// </param>
+/// <param name="StaleWrites">The number of late metadata writes by a former SPM that this node has detected and repaired.</param>
 /// <param name="DeposedHostId">Set while this node is the interim SPM: the former SPM, which may still write.</param>
 public sealed record StatusReply(
     string Domain,
@@ -48,10 +54,10 @@ public sealed record StatusReply(
     DataPathReply? DataPath = null,
     int? DeposedHostId = null);
 
-/// <summary>The way of guests' reads and writes to a LUN.</summary>
-/// <param name="Activation">Of the next volume: <c>dm</c> or <c>nbd</c>.</param>
-/// <param name="Nbd">What serves the sockets: <c>io_uring</c> or <c>threads</c>.</param>
-/// <param name="WhyNotDm">Where the node had the choice.</param>
+/// <summary>The path that guest I/O takes to a LUN.</summary>
+/// <param name="Activation">How the next volume will be activated: <c>dm</c> or <c>nbd</c>.</param>
+/// <param name="Nbd">The I/O engine of the NBD server: <c>io_uring</c> or <c>threads</c>.</param>
+/// <param name="WhyNotDm">Why device-mapper is not used, if the node chose the data path automatically.</param>
 public sealed record DataPathReply(string Activation, string Nbd, string? WhyNotDm, string? WhyNotIoUring)
 {
     public string Describe() => Activation == "dm"
@@ -59,38 +65,49 @@ public sealed record DataPathReply(string Activation, string Nbd, string? WhyNot
         : $"NBD by {Nbd}{(WhyNotIoUring is null ? "" : $" ({WhyNotIoUring})")}{(WhyNotDm is null ? "" : $"; not mapped by the kernel, because {WhyNotDm}")}";
 }
 
-/// <param name="Level"><c>bad</c>: guests stand or soon will · <c>care</c>: somebody should look · <c>note</c>: known, and no news.</param>
+/// <param name="Level">
+/// <c>bad</c>: guests are paused or soon will be · <c>care</c>: needs an operator's attention · <c>note</c>: informational.
+/// </param>
 public sealed record WarningReply(string Level, string Text)
 {
     public const string Bad = "bad", Care = "care", Note = "note";
 }
 
-/// <summary>One device of the domain that this host reaches by several paths.</summary>
-/// <param name="QueueSeconds">How long I/O waits when it has no path; null when multipathd does not say, or for ever.</param>
+/// <summary>A multipath device of the domain, as seen by this host.</summary>
+/// <param name="QueueSeconds">
+/// How long I/O is queued when no path is usable; null if there is no limit, or multipathd does not report one.
+/// </param>
 public sealed record MultipathReply(string Device, string Name, string Wwid, IReadOnlyList<PathReply> Paths, double? QueueSeconds);
 
-/// <param name="Failures">Since the device was made.</param>
+/// <param name="Failures">How often the path has failed since the multipath device was created.</param>
 public sealed record PathReply(string Name, string Number, bool Usable, int Failures);
 
 public sealed record ActiveVolumeReply(
     string Volume, bool ReadOnly, string Socket, long AllocatedBytes, long MaximumBytes, long HeldWrites, double LongestHoldSeconds, bool Exclusive = false);
 
-/// <param name="Kind"><c>node</c> · <c>joining</c> · <c>left</c>: its node ended while it joined · <c>other</c>: another program, such as oVirt's.</param>
-/// <param name="Tls"><c>only</c>: it answers other machines over TLS and in no other way · <c>yes</c>: over TLS, and everybody without · <c>no</c>: an older version, or a proxy stands before it.</param>
-/// <param name="Reached">The asked host reaches it over the network; null when that is not known.</param>
+/// <param name="Kind">
+/// <c>node</c> · <c>joining</c> · <c>left</c>: its node exited while joining · <c>other</c>: another program, such as oVirt's VDSM.
+/// </param>
+/// <param name="Tls">
+/// <c>only</c>: remote clients must use TLS · <c>yes</c>: TLS is available, but plain HTTP is also open to all · <c>no</c>: an earlier
+/// release, or a node behind a proxy.
+/// </param>
+/// <param name="Reached">Whether the responding host can reach this host over the network; null if unknown.</param>
 public sealed record HostReply(
     int HostId, string Name, string State, ulong Generation, string? Url, string Role, double? SinceSeconds, string? Watchdog, string? Build,
     int Preference, bool Maintenance, string Kind = "node", bool? Reached = null, string? Tls = null);
 
-/// <param name="ResumeBehavior">After a storage error, in oVirt's words: <c>auto_resume</c> (of a new guest unless said), <c>leave_paused</c> or <c>kill</c>.</param>
-/// <param name="KillAfterSeconds">For <c>kill</c>: the longest it may have stood and still go on.</param>
+/// <param name="ResumeBehavior">
+/// What to do after a storage error, as in oVirt: <c>auto_resume</c> (the default for a new guest), <c>leave_paused</c> or <c>kill</c>.
+/// </param>
+/// <param name="KillAfterSeconds">For <c>kill</c>: the longest pause after which the guest may still be resumed.</param>
 /// <param name="Agent">Socket of its guest agent.</param>
 /// <param name="Borrowed">The socket belongs to a manager: the node polls it and never stays connected. The first request decides.</param>
 public sealed record WatchGuestRequest(
     string Qmp, string? Name, string? ResumeBehavior = null, double? KillAfterSeconds = null, string? Agent = null, bool Borrowed = false);
 
-/// <param name="Why">Why it stands, or why nothing is done for it.</param>
-/// <param name="StorageError">It stands because I/O on a disk of this pool failed.</param>
+/// <param name="Why">Why the guest is paused, or why the node takes no action for it.</param>
+/// <param name="StorageError">The guest is paused because I/O on a disk of this pool failed.</param>
 public sealed record GuestReply(
     string Name, string Qmp, string State, IReadOnlyList<GuestDiskReply> Disks, string? Why = null, bool StorageError = false, string? ResumeBehavior = null,
     double? KillAfterSeconds = null);
@@ -107,12 +124,18 @@ public sealed record GuestDiskReply(
     IReadOnlyList<double> LatenciesMilliseconds,
     GrowthReply? Growth = null);
 
-/// <summary>How a thin volume grows now, with the arithmetic. Sizes are bytes, rates bytes per second.</summary>
-/// <param name="AwaitedBytes">factor × rate × latency.</param>
-/// <param name="LastingBytes">rate × span.</param>
-/// <param name="WatermarkBytes">Free space at which an extend is asked for: the largest of awaited, minimum and headroom.</param>
-/// <param name="ChunkBytes">What one extend adds: the largest of minimum, lasting and awaited, in whole extents.</param>
-/// <param name="Source">Who measured it.</param>
+/// <summary>The current growth parameters of a thin volume, and their inputs. Sizes are in bytes, rates in bytes per second.</summary>
+/// <param name="AwaitedBytes">
+/// What the guest may write while it waits for an extend: factor × rate × latency, up to the maximum chunk.
+/// </param>
+/// <param name="LastingBytes">What the guest writes in the time that one extend should last: rate × span, up to the maximum chunk.</param>
+/// <param name="WatermarkBytes">
+/// The free space at which an extend is requested: the largest of <c>awaitedBytes</c>, the minimum and the headroom.
+/// </param>
+/// <param name="ChunkBytes">
+/// The space that one extend adds: the largest of the two minimums, <c>lastingBytes</c> and <c>awaitedBytes</c>, in whole extents.
+/// </param>
+/// <param name="Source">How the rate and the latency were determined.</param>
 /// <param name="HeadroomBytes">What the guest would write in 15 s, as far as the pool can spare it.</param>
 public sealed record GrowthReply(
     double BytesPerSecond, double LatencySeconds, int Factor, long AwaitedBytes, long MinimumWatermarkBytes, long WatermarkBytes,

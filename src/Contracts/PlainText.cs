@@ -2,10 +2,13 @@ using System.Globalization;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>Text of guests, other hosts and tools as it may be printed: no character moves the cursor, changes colours or turns the direction of a line.</summary>
+/// <summary>
+/// Sanitizes text from guests, other hosts and tools for printing, so that it cannot move the cursor, or change colors or the text
+/// direction.
+/// </summary>
 static class PlainText
 {
-    /// <summary>Everything on one line.</summary>
+    /// <summary>Also replaces line breaks, so the result is a single line.</summary>
     public static string Line(string text) => Replace(text, keepLines: false);
 
     /// <summary>Further lines are indented, so that none of them looks like a message of its own.</summary>
@@ -20,7 +23,7 @@ static class PlainText
     {
         UnicodeCategory.Control => one is '\n' or '\t',
         UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator => false,
-        // Marks that turn the direction of what follows; joiners, which are part of words and emoji, stay.
+        // Replace bidirectional controls. Keep joiners, which occur in words and emoji.
         UnicodeCategory.Format => one is not ((>= '\u202A' and <= '\u202E') or (>= '\u2066' and <= '\u2069') or '\u200E' or '\u200F' or '\u061C'),
         _ => true,
     };

@@ -1,30 +1,30 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Something a person asked for that is not done, with what failed, why, and what to do about it.</summary>
-/// <remarks>Ends a verb with exit code 1 and an HTTP request with <see cref="Code"/>'s status; never used for flow inside the pool.</remarks>
+/// <summary>A rejected or failed request. The message states what failed, why, and what to do about it.</summary>
+/// <remarks>A command exits with code 1, and an HTTP request gets the status for <see cref="Code"/>.</remarks>
 public sealed class Refusal(RefusalCode code, string message) : Exception(message)
 {
     public RefusalCode Code { get; } = code;
 
-    /// <summary>For programs, where one code has several causes, e.g. <c>VDI_IS_TEMPLATE</c>; null for most.</summary>
+    /// <summary>A machine-readable cause where one code has several, e.g. <c>VDI_IS_TEMPLATE</c>; usually null.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>Name of the host that is in the way; null for most.</summary>
+    /// <summary>The name of the host that blocks the request; usually null.</summary>
     public string? Host { get; init; }
 
     /// <summary>R38: the host ids whose activations caused the refusal. Nothing was changed. Not sent to clients.</summary>
     public IReadOnlyList<int> BlockedBy { get; init; } = [];
 
-    /// <summary>What came instead of an answer, when none did: the message is the caller's own, not the node's that was asked.</summary>
+    /// <summary>The transport error, if no response arrived. The message then comes from the client, not from the node.</summary>
     public string? Silence { get; init; }
 
-    /// <summary>No connection came about: the request certainly did not arrive.</summary>
+    /// <summary>No connection was established, so the request did not arrive.</summary>
     public bool NeverSent { get; init; }
 
-    /// <summary>Another host holds the host id that was to be taken.</summary>
+    /// <summary>Another host holds the host id that the caller tried to acquire.</summary>
     public bool IsHostIdTaken { get; init; }
 
-    /// <summary>Whoever was asked does not know the question: an older version, or no node.</summary>
+    /// <summary>The server does not know the route: it is an earlier release, or not a node.</summary>
     public bool IsUnknownThere { get; init; }
 
     public Refusal Because(string? reason) => new(Code, Message) { Reason = reason };
@@ -44,16 +44,16 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
 
 public enum RefusalCode
 {
-    /// <summary>The request itself makes no sense (HTTP 400).</summary>
+    /// <summary>The request is malformed (HTTP 400).</summary>
     Invalid,
 
-    /// <summary>Bytes that are not inside the disk (416).</summary>
+    /// <summary>The byte range is outside the disk (416).</summary>
     OutOfRange,
 
     /// <summary>No such volume, domain or host (404).</summary>
     NotFound,
 
-    /// <summary>It exists already, or somebody uses it (409).</summary>
+    /// <summary>The object already exists, or is in use (409).</summary>
     Conflict,
 
     /// <summary>This node is not the SPM or its deadline has passed (421).</summary>
@@ -62,18 +62,18 @@ public enum RefusalCode
     /// <summary>The pool is full (507).</summary>
     NoSpace,
 
-    /// <summary>Bytes were issued and the fence closed before they were proven durable: ask again, it is harmless (504).</summary>
+    /// <summary>The fence closed before the writes were known to be durable. It is safe to retry (504).</summary>
     OutcomeUnknown,
 
     /// <summary>Storage or peer cannot be reached now (503).</summary>
     Unavailable,
 
-    /// <summary>What is on the LUN cannot be believed; nothing is changed (500).</summary>
+    /// <summary>Data on the storage is damaged; nothing was changed (500).</summary>
     Damaged,
 
-    /// <summary>Whoever asks may not (403; 401 when it is not known who it is).</summary>
+    /// <summary>The caller lacks permission (403), or is not authenticated (401).</summary>
     Denied,
 
-    /// <summary>Domains of this kind cannot do it (501); the message says what to do instead.</summary>
+    /// <summary>This storage kind does not support the operation (501). The message names an alternative.</summary>
     Unsupported,
 }

@@ -1,14 +1,14 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>Which requests a pool answers, and how: one handler for each. Of two for the same request the later one counts.</summary>
+/// <summary>Maps each request type to its handler. A later registration for the same type replaces the earlier one.</summary>
 sealed class RequestHandlers
 {
     readonly Dictionary<Type, Delegate> handlers = [];
 
-    /// <summary>Why a request is not answered that has no handler; null where every request has one.</summary>
+    /// <summary>Creates the error for a request that has no handler; null if every request is expected to have one.</summary>
     public Func<IPoolRequest, Refusal>? Otherwise { get; init; }
 
-    /// <summary>The types of request that are answered.</summary>
+    /// <summary>The request types that have a handler.</summary>
     public IEnumerable<Type> Answered => handlers.Keys;
 
     public RequestHandlers On<TRequest, TReply>(Func<TRequest, Task<TReply>> answer) where TRequest : IPoolRequest<TReply> =>

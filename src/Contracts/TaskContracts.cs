@@ -1,15 +1,17 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>One piece of long work as people and programs see it.</summary>
-/// <param name="Task">The id of the request that asked for it: asked again, that request is not done twice.</param>
-/// <param name="State"><c>running</c>, <c>cancelling</c>, then for good <c>done</c>, <c>failed</c> or <c>cancelled</c>.</param>
-/// <param name="Progress">0 to 1, never less than it was.</param>
-/// <param name="Error">Why it failed, and what to do; nothing half-made is left.</param>
-/// <param name="Code">Of the refusal, as in <see cref="ErrorReply"/>.</param>
-/// <param name="Result">What came of it, when it is done; null where only the journal remembers it.</param>
-/// <param name="Deleted">The same of a deletion.</param>
-/// <param name="Guest">Of work on a running guest.</param>
-/// <param name="Reason">Of the refusal, as in <see cref="ErrorReply"/>.</param>
+/// <summary>The state of a long-running operation.</summary>
+/// <param name="Task">The id of the request that started the task. Repeating that request does not execute it twice.</param>
+/// <param name="State">
+/// <c>running</c> or <c>cancelling</c>, then one of the final states <c>done</c>, <c>failed</c> and <c>cancelled</c>.
+/// </param>
+/// <param name="Progress">The completed fraction, 0 to 1. It never decreases.</param>
+/// <param name="Error">Why the task failed, and what to do about it.</param>
+/// <param name="Code">The error code of a failed task, as in an error response.</param>
+/// <param name="Result">The resulting volume of a completed task; null if the task is known only from the journal.</param>
+/// <param name="Deleted">The result of a completed deletion.</param>
+/// <param name="Guest">Details of a task on a running guest.</param>
+/// <param name="Reason">The machine-readable cause of a failure, as in an error response.</param>
 public sealed record TaskReply(
     string Task, string Kind, string Volume, string State, double Progress, bool CanCancel, string? Error = null, string? Code = null, VolumeReply? Result = null,
     DeleteVolumeReply? Deleted = null, GuestProgress? Guest = null, string? Reason = null)

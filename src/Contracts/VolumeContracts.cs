@@ -2,14 +2,16 @@ using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>One volume as people and programs see it. Sizes are bytes.</summary>
-/// <param name="Growth">Only from a node that has it active and watches its guest.</param>
-/// <param name="Namesakes">Other volumes with the same alias; only in the answer to what gave it this name.</param>
-/// <param name="OwnBytes">What is free without it, where volumes share blocks and it is known.</param>
-/// <param name="From">Of a template that was, or will be, copied from elsewhere.</param>
-/// <param name="Resets">Each activation begins with its template.</param>
-/// <param name="Linked">It reads from its template's address what it has not itself; 'spm volume collapse' ends that.</param>
-/// <param name="Flat">See <see cref="CreateVolumeRequest.Flat"/>; null for other volumes.</param>
+/// <summary>A volume. Sizes are in bytes.</summary>
+/// <param name="Growth">The growth parameters. Only a node that has the volume active and watches its guest reports them.</param>
+/// <param name="Namesakes">Other volumes with the same alias. Set only in the reply to the request that assigned the alias.</param>
+/// <param name="OwnBytes">The space that deleting the volume would free, if known. Only for storage on which volumes share blocks.</param>
+/// <param name="From">The source of a template that was, or will be, fetched from elsewhere.</param>
+/// <param name="Resets">The volume is reset to its template on each activation.</param>
+/// <param name="Linked">
+/// The volume reads the data that it lacks from its template's source. 'spm volume collapse' makes it independent.
+/// </param>
+/// <param name="Flat">True for a volume that is never part of a chain and keeps its snapshots inside the image; otherwise null.</param>
 public sealed record VolumeReply(
     string Volume,
     string Image,
@@ -42,7 +44,7 @@ public sealed record VolumeReply(
     /// <summary>Set for a snapshot that no volume is based on, which would otherwise look like a disk.</summary>
     public bool? Snapshot { get; init; }
 
-    /// <summary>The answer to a merge that was done before: nothing is left of this volume, and its parent has it all.</summary>
+    /// <summary>The reply to a repeated merge, when the volume has already been merged into its parent and deleted.</summary>
     public static VolumeReply Merged(string volume) => new(volume, Image: "", Parent: null, Role: "", Alias: null, "cow", "sparse",
         VirtualSizeBytes: 0, AllocatedBytes: 0, MaximumBytes: 0, Slot: null, "merged", ActiveOn: [], Problems: []);
 }
@@ -52,13 +54,13 @@ public sealed record ListVolumesRequest : IPoolRequest<IReadOnlyList<VolumeReply
     bool IPoolRequest.OnlyReads => true;
 }
 
-/// <param name="Volume">Uuid, unique prefix of one, or alias; so it is in every request about a volume that is there.</param>
+/// <param name="Volume">A UUID, a unique UUID prefix or an alias, as in every request for an existing volume.</param>
 public sealed record GetVolumeRequest(string Volume) : IPoolRequest<VolumeReply>
 {
     bool IPoolRequest.OnlyReads => true;
 }
 
-/// <summary>Ask whether a guest of the host that answers could open a volume, with all below it.</summary>
+/// <summary>Checks whether a guest on the responding host could open a volume and its backing chain.</summary>
 public sealed record CheckVolumeRequest(string Volume) : IPoolRequest<CheckReport>
 {
     bool IPoolRequest.OnlyReads => true;
@@ -71,17 +73,23 @@ public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequ
     public string Volume { get; init; } = "";
 }
 
-/// <summary>Ask for a volume. The caller chooses the uuid, so that asking twice makes one volume.</summary>
-/// <param name="VirtualSizeBytes">What the guest will see; 1 byte to 8192 GiB, rounded up to 4 KiB.</param>
+/// <summary>Creates a volume. The caller chooses the UUID, which makes the request idempotent.</summary>
+/// <param name="VirtualSizeBytes">
+/// The size that the guest sees, rounded up to 4 KiB. It may not exceed the domain's limit, which is 8 TiB by default.
+/// </param>
 /// <param name="Format"><c>cow</c> (thin qcow2) or <c>raw</c> (preallocated).</param>
 /// <param name="NoZero">Raw only: do not zero the extents first; whatever they held before becomes readable.</param>
-/// <param name="Request">R24: the id of this request, the same whenever it is sent again; null for a caller that counts none.</param>
-/// <param name="Parent">Cow only: begin as what this volume reads as, and keep only what differs. A volume that is no template becomes
-/// read-only by it; with a size of 0 the parent's is taken.</param>
-/// <param name="Source">Begin with a copy of what this volume reads as, its whole chain; with a size of 0 its own is taken.</param>
-/// <param name="Preallocate">Take all of its space now. Raw volumes of a LUN always do.</param>
-/// <param name="Adopt">Domains on files only: a file on the SPM's host that becomes the volume as it is, and is no more where it was.</param>
-/// <param name="Now">Domains of thin volumes only: do not wait until the template, <paramref name="Parent"/>, was fetched.</param>
+/// <param name="Request">R24: the request id, which must stay the same on every retry; optional.</param>
+/// <param name="Parent">
+/// Cow only: the backing volume. Unless it is a template, it becomes read-only. With a size of 0, the new volume has the parent's size.
+/// </param>
+/// <param name="Source">
+/// A volume whose content, including its backing chain, is copied to the new volume. With a size of 0, the new volume has the source's
+/// size.
+/// </param>
+/// <param name="Preallocate">Allocate all space immediately. Raw volumes on a LUN are always preallocated.</param>
+/// <param name="Adopt">File domains only: a file on the SPM's host that is moved into the domain, unchanged, to become the volume.</param>
+/// <param name="Now">LVM thin domains only: do not wait until the parent template has been fetched.</param>
 /// <param name="Unique">Refuse the creation if another volume has this alias.</param>
 /// <param name="Flat">Never part of a chain: its manager keeps snapshots inside the image, and the volume grows to hold them.</param>
 /// <param name="Replaces">For an upload to a shared domain: an inactive disk whose image and name the volume takes over once it is
@@ -97,7 +105,7 @@ public sealed record CreateVolumeRequest(
 
     string ITaskRequest.Kind => Source is null ? "create" : "copy";
 
-    /// <summary>All space of a volume may have to be zeroed.</summary>
+    /// <summary>Preallocation may have to zero the entire volume.</summary>
     bool ITaskRequest.IsLong => Source is not null || Preallocate;
 
     string? ITaskRequest.WhyNotCancelled => null;
@@ -105,13 +113,17 @@ public sealed record CreateVolumeRequest(
     ITaskRequest ITaskRequest.WithId(string id) => this with { Request = id };
 }
 
-/// <summary>Ask that a volume be at least this large. Absolute, so that asking twice extends once.</summary>
-/// <param name="SizeBytes">Cow: the allocation. Raw: capacity and allocation.</param>
-/// <param name="HostId">The host that has the volume active and asks for itself; null when a person asks.</param>
-/// <param name="Epoch">The highest epoch the asking host has seen; a leader below it is no leader.</param>
-/// <param name="Request">As in <see cref="CreateVolumeRequest"/>.</param>
-/// <param name="ByPerson">A person asks through that host: unlike a running guest's, such a request leaves part of the reserve.</param>
-/// <param name="Devices">Uuids of the physical volumes that the asking host sees: it is given extents of these only. Null: of all.</param>
+/// <summary>Extends a volume to at least the given size. The size is absolute, which makes the request idempotent.</summary>
+/// <param name="SizeBytes">The new allocation of a cow volume, or the new capacity and allocation of a raw volume.</param>
+/// <param name="HostId">The requesting host, which has the volume active; null in a user's request.</param>
+/// <param name="Epoch">The highest epoch that the requesting host has seen. An SPM with a lower epoch rejects the request.</param>
+/// <param name="Request">The request id, which must stay the same on every retry; optional.</param>
+/// <param name="ByPerson">
+/// The host is relaying a user's request. Unlike an extend for a running guest, it must leave part of the reserve free.
+/// </param>
+/// <param name="Devices">
+/// The UUIDs of the physical volumes that the requesting host sees. Extents are allocated only from these; null for any.
+/// </param>
 public sealed record ExtendVolumeRequest(
     long SizeBytes, int? HostId, ulong? Generation, ulong? Epoch, string? Request = null, IReadOnlyList<string>? Devices = null, bool ByPerson = false)
     : IPoolRequest<ExtendVolumeReply>
@@ -119,17 +131,17 @@ public sealed record ExtendVolumeRequest(
     public string Volume { get; init; } = "";
 }
 
-/// <summary>The answer that a host loads without reading metadata (R12).</summary>
+/// <summary>The result of an extend. A host can load the segments without reading the metadata (R12).</summary>
 /// <param name="Segments">All segments of the volume in order.</param>
 /// <param name="SpareBytes">What the pool can allocate below its warning level; it limits headroom. Null from an earlier release.</param>
 public sealed record ExtendVolumeReply(
     string Volume, long AllocatedBytes, long MaximumBytes, ulong Epoch, uint Seqno, IReadOnlyList<SegmentReply> Segments,
     long? SpareBytes = null);
 
-/// <summary>A run of extents: where on which physical volume, bytes.</summary>
+/// <summary>A contiguous range of extents on a physical volume, in bytes.</summary>
 public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long LengthBytes);
 
-/// <summary>Ask for a change of a volume that no guest uses. Asking twice changes once.</summary>
+/// <summary>Changes a volume that no guest is using. A request that is repeated with the same id takes effect once.</summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "change")]
 [JsonDerivedType(typeof(Reduce), "reduce")]
 [JsonDerivedType(typeof(Resize), "resize")]
@@ -146,13 +158,17 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 {
     public string Volume { get; init; } = "";
 
-    /// <summary>R24: the id of this request, the same whenever it is sent again; null for a caller that counts none.</summary>
+    /// <summary>R24: the request id, which must stay the same on every retry; optional.</summary>
     public string? Request { get; init; }
 
-    /// <summary>The guarded-operation rule, as oVirt has it: refused unless the volume has this generation, and raised when it is done. Null: whatever it has.</summary>
+    /// <summary>
+    /// As in oVirt, the change is refused unless the volume has this generation, and increments it on success. Null accepts any generation.
+    /// </summary>
     public int? ExpectedGeneration { get; init; }
 
-    /// <summary>What the volume holds goes into what is below it: that takes as long as the data do, so it is a task, and the volume is gone afterwards.</summary>
+    /// <summary>
+    /// The change merges a volume into a lower one and deletes it. Its duration depends on the amount of data, so it runs as a task.
+    /// </summary>
     [JsonIgnore]
     public bool IsMerge => this is Merge or Collapse or Squash;
 
@@ -177,48 +193,50 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 
     ITaskRequest ITaskRequest.WithId(string id) => this with { Request = id };
 
-    /// <summary>Give back the space behind the last used cluster of a cow volume.</summary>
+    /// <summary>Free the space beyond the last used cluster of a cow volume.</summary>
     public sealed record Reduce : VolumeChange;
 
-    /// <summary>Make the disk of a cow volume larger.</summary>
+    /// <summary>Increase the virtual size of a cow volume.</summary>
     public sealed record Resize(long VirtualSizeBytes) : VolumeChange;
 
-    /// <summary>Make it a template, read-only for everybody.</summary>
+    /// <summary>Convert the volume to a read-only template.</summary>
     public sealed record Share : VolumeChange;
 
-    /// <summary>Give it another name for people.</summary>
+    /// <summary>Change the volume's alias.</summary>
     public sealed record Describe(string Alias) : VolumeChange;
 
-    /// <summary>Write it into its parent and delete it; the answer is the parent.</summary>
+    /// <summary>Merge the volume into its parent and delete it. Returns the parent.</summary>
     public sealed record Merge : VolumeChange;
 
-    /// <summary>Write it and everything between into the base of its chain; the answer is the base.</summary>
+    /// <summary>Merge the volume and all intermediate layers into the base of its chain. Returns the base.</summary>
     public sealed record Collapse : VolumeChange;
 
-    /// <summary>Keep what it holds as a snapshot; the answer is the volume that is the disk from now on.</summary>
-    /// <param name="With">More disks: all of them get the snapshot, or none.</param>
+    /// <summary>Take a snapshot. Returns the disk's new top volume.</summary>
+    /// <param name="With">Additional disks. Either all disks get the snapshot, or none does.</param>
     public sealed record Freeze(string Snapshot, IReadOnlyList<string>? With = null) : VolumeChange;
 
-    /// <summary>Go back to a snapshot. What was written since is lost, and newer snapshots with it.</summary>
+    /// <summary>Revert to a snapshot. Later writes and newer snapshots are lost.</summary>
     public sealed record Revert(string Snapshot) : VolumeChange;
 
     /// <summary>Delete a snapshot: the volume above it is merged into it.</summary>
     public sealed record Squash(string Snapshot) : VolumeChange;
 
-    /// <summary>Delete a snapshot: the clusters in use are copied from it into the volume above it, which is the answer.</summary>
+    /// <summary>Delete a snapshot by copying its clusters that are still in use into the volume above it. Returns that volume.</summary>
     public sealed record Pull(string Snapshot) : VolumeChange;
 
-    /// <summary>What is said of it; null stays as it is.</summary>
-    /// <param name="Description">The whole text, as oVirt's engine writes it; an alias is inside it as <c>{"DiskAlias":"…"}</c>.</param>
-    /// <param name="Legality"><c>legal</c> or <c>illegal</c>: an illegal volume is served to nobody.</param>
-    /// <param name="NextGeneration">Raise the generation: whoever still works with the old one is refused from then on.</param>
-    /// <param name="Resets">Domains on a host's own disk only: each activation begins with its template.</param>
+    /// <summary>Set the volume's attributes. A null field leaves that attribute unchanged.</summary>
+    /// <param name="Description">
+    /// The complete description, in the format of oVirt's engine. It contains the alias as <c>{"DiskAlias":"…"}</c>.
+    /// </param>
+    /// <param name="Legality"><c>legal</c> or <c>illegal</c>. An illegal volume cannot be activated.</param>
+    /// <param name="NextGeneration">Increment the generation, so that requests that expect the old one are refused.</param>
+    /// <param name="Resets">Local domains only: reset the volume to its template on each activation.</param>
     public sealed record Set(string? Description = null, string? Legality = null, bool NextGeneration = false, bool? Resets = null) : VolumeChange;
 }
 
-/// <param name="Request">As in <see cref="CreateVolumeRequest"/>.</param>
+/// <param name="Request">The request id, which must stay the same on every retry; optional.</param>
 /// <param name="Wipe">Overwrite it with zeros first.</param>
-/// <param name="Discard">Tell the storage that the contents are not needed any more, behind the zeros.</param>
+/// <param name="Discard">Discard the volume's blocks, after the wipe if there is one.</param>
 /// <param name="WithSnapshots">Also delete the volumes below it, down to a template or a volume that another one depends on.</param>
 public sealed record DeleteVolumeRequest(
     string Volume, string? Request = null, bool Wipe = false, bool Discard = false, bool WithSnapshots = false)
@@ -235,15 +253,17 @@ public sealed record DeleteVolumeRequest(
     ITaskRequest ITaskRequest.WithId(string id) => this with { Request = id };
 }
 
-/// <param name="Alias">As it was called.</param>
-/// <param name="NotDiscarded">Devices that were to be told and take no discards; null when there are none.</param>
+/// <param name="Alias">The alias that the volume had.</param>
+/// <param name="NotDiscarded">The devices that do not support the requested discard; null if there are none.</param>
 public sealed record DeleteVolumeReply(string Volume, long FreedBytes, uint Seqno, IReadOnlyList<string>? NotDiscarded = null, string? Alias = null);
 
 /// <param name="BlockDevice">The QEMU option that opens the volume, not the image in it. A guest that is given this alone overwrites its image:
 /// use <paramref name="Disk"/>.</param>
 /// <param name="Chain">For a volume with a parent: every -blockdev option that opens the disk, the base first; the last one is the disk.</param>
-/// <param name="Disk">How a guest opens the disk, whatever the volume is. Null from a node that is older, and for a tree.</param>
-/// <param name="Lxc">Of a tree: lines for a container's configuration.</param>
+/// <param name="Disk">
+/// How a guest opens the disk, for any type of volume. Null for a container's file tree, and from an earlier release.
+/// </param>
+/// <param name="Lxc">For a file tree: the lines to add to the LXC container's configuration.</param>
 public sealed record ActivateVolumeReply(
     string Volume, string Socket, bool ReadOnly, long AllocatedBytes, long MaximumBytes, string BlockDevice, IReadOnlyList<string> Chain, bool Exclusive = false,
     DiskReply? Disk = null, string? Lxc = null);
@@ -254,6 +274,6 @@ public sealed record ActivateVolumeReply(
 /// <param name="Libvirt">The disk element for libvirt's domain XML.</param>
 public sealed record DiskReply(string Node, IReadOnlyList<string> BlockDevices, string Qemu, string Libvirt);
 
-/// <param name="Reason">For programs, where one code has several causes, e.g. <c>VDI_IS_TEMPLATE</c>.</param>
+/// <param name="Reason">A machine-readable cause where one code has several, e.g. <c>VDI_IS_TEMPLATE</c>.</param>
 /// <param name="Host">Name of the host that has the disk, with the reasons <c>IN_USE</c> and <c>HOST_DEAD</c>.</param>
 public sealed record ErrorReply(string Error, string Code, string? Reason = null, string? Host = null);

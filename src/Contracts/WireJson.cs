@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>How requests and replies are written, by the API and by <c>--json</c>.</summary>
+/// <summary>The JSON format of requests and replies, in the API and in <c>--json</c> output.</summary>
 static class WireJson
 {
     public static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
