@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>How one SPM describes what leaves to another, and how that one reads it: nothing of it is believed unseen.</summary>
+/// <summary>Serializes the volume chain of a move on the source SPM, and parses and validates it on the destination.</summary>
 static class DepartingChain
 {
     public static DepartingVolumeReply Describe(MovedVolume volume)
@@ -15,7 +15,7 @@ static class DepartingChain
             : throw Refusal.Conflict($"the metadata of volume {volume.Name} cannot be serialized: {Explanation.Of(error, "")}.");
     }
 
-    /// <exception cref="Refusal">It is no whole chain of volumes.</exception>
+    /// <exception cref="Refusal">The reply does not describe a complete, valid chain.</exception>
     public static IReadOnlyList<MovedVolume> Read(DepartureReply reply)
     {
         var volumes = reply.Volumes is { Count: > 0 and <= ImageChain.LongestChain } some ? some.Select(Read).ToList() : throw Wrong("it has no volumes, or too many");
@@ -35,7 +35,7 @@ static class DepartingChain
         return volumes;
     }
 
-    /// <summary>No LV is larger than a thin one of the largest disk.</summary>
+    /// <summary>An upper bound for any LV: a fully grown thin volume of the largest disk.</summary>
     const long MostBytes = 2 * DomainLimits.LargestDiskBytes;
 
     static MovedVolume Read(DepartingVolumeReply volume) => volume is { Slot.Length: SlotGeometry.TextBytes } && VolumeSlot.TryParse(volume.Slot, out var slot) == SlotError.None

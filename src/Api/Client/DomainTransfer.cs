@@ -1,11 +1,13 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Has the SPM of one domain fetch volumes from another, with a token that lasts as long as the transfer.</summary>
+/// <summary>Makes the SPM of one domain fetch volumes from another, with a token that is revoked after the transfer.</summary>
 static class DomainTransfer
 {
     const string Mover = "mover";
 
-    /// <summary>As the hosts know it: the address that a client uses may be another machine to the one that does the work.</summary>
+    /// <summary>
+    /// The SPM's advertised address. The address that the client uses may lead elsewhere from the host that runs the transfer.
+    /// </summary>
     public static string SpmOf(StatusReply status) => status.LeaderUrl is { Length: > 0 } known
         ? known : throw Refusal.Unavailable($"domain {status.Domain} currently has no SPM. Try again in a few seconds.")
             .Because(FailoverReasons.NoSpm);
@@ -23,7 +25,7 @@ static class DomainTransfer
         }
         catch (Exception unknown) when (unknown is not (Refusal { Silence: null } or OperationCanceledException))
         {
-            // It may go on without us, and needs the token.
+            // The transfer may still be running, and needs the token.
             isOver = false;
             throw;
         }
@@ -44,11 +46,11 @@ static class DomainTransfer
         }
         catch (Refusal)
         {
-            // It ends by itself, and the volume has moved.
+            // The grant expires anyway, and the transfer is over.
         }
     }
 
-    /// <summary>For as long as the largest disk may take: the other pool may ask this one for volumes.</summary>
+    /// <summary>Grants the destination pool access to the source's volumes, for long enough to move the largest disk.</summary>
     /// <returns>No token if the source runs a release without tokens.</returns>
     static async Task<(string Name, string? Token)> AllowAsync(IStoragePool source)
     {

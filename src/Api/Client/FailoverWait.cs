@@ -2,8 +2,10 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Repeats an operation of a command that met a change of SPM in a pool with quick takeover.</summary>
-/// <remarks>There, a stall of a few seconds moves the role. In other pools, the command fails at once with the expected delay.</remarks>
+/// <summary>Retries a command's operation after a failover, in a pool with quick takeover.</summary>
+/// <remarks>
+/// In such a pool, a stall of a few seconds moves the role. In other pools, the command fails at once and reports the expected delay.
+/// </remarks>
 /// <param name="pools">A node of each domain that the operation uses.</param>
 sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? progress, CancellationToken stop)
 {

@@ -5,26 +5,29 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Passes requests on over a connection between hosts of the pool, contents included.</summary>
+/// <summary>Forwards requests, including disk data, over the mutual TLS connections between the pool's hosts.</summary>
 sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder, IDisposable
 {
-    /// <summary>While the role moves, two hosts may each take the other for the SPM for a moment.</summary>
+    /// <summary>Limits redirects: while the role moves, two hosts may briefly redirect to each other.</summary>
     const int MostHosts = 10;
 
-    /// <summary>2 s in all; a host of an older version never has a key.</summary>
+    /// <summary>Limits the wait for a host's key to 2 s, because an earlier release never publishes one.</summary>
     const int MostLooks = 5;
 
-    /// <summary>So long nobody waits for its key again.</summary>
+    /// <summary>How long requests skip the wait for a host that was found to have no key.</summary>
     static readonly TimeSpan KeylessLasts = TimeSpan.FromMinutes(1);
 
     static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(200);
 
     readonly ConcurrentDictionary<string, long> keyless = [];
 
-    /// <summary>Whoever asked sets the limit by going away: a long poll lasts.</summary>
+    /// <summary>Has no timeout, so that long polls work. A request is cancelled when its client disconnects.</summary>
     readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Timeout.InfiniteTimeSpan };
 
-    /// <remarks>On one machine root may ask every node. Whoever is anybody here would be somebody there.</remarks>
+    /// <remarks>
+    /// Root can follow a redirect to a node on the same machine. An anonymous caller is never forwarded, because the other host would treat
+    /// it as authenticated.
+    /// </remarks>
     public bool Takes(string url, Caller caller, bool followsRedirects = true)
     {
         bool CanConnectDirectly() => followsRedirects && !caller.HasToken && caller.Role >= Role.Admin && NodeAddress.IsForOwnHostOnly(url);
@@ -55,7 +58,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
 
     public async Task ForwardAsync(HttpContext context, string url, Caller caller)
     {
-        // What was kept when it was read here is small, and may have to be sent again. Pieces of a disk are passed on as they come.
+        // A buffered body is small, and may have to be resent after a redirect. Disk data is streamed.
         var body = context.Request.Body.CanSeek ? await ReadAsync(context.Request.Body, context.RequestAborted) : null;
         var next = RequestTarget.At(url, RequestTarget.Of(context.Request));
         for (var hosts = 1; ; hosts++)

@@ -1,14 +1,14 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Asks the SPM over HTTP; connections are kept, so that an extend costs no handshake.</summary>
-/// <param name="members">Whom it speaks TLS with; null for nobody.</param>
-/// <param name="isOpen">This node answers plain HTTP from everywhere, and speaks it with hosts that have no key.</param>
-/// <param name="self">This node's address: a peer that tells one which leads back here is not asked.</param>
+/// <summary>Sends requests to the SPM over HTTP. Connections are reused, so an extend needs no handshake.</summary>
+/// <param name="members">The pool's hosts and their keys; null disables mutual TLS.</param>
+/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
+/// <param name="self">This node's address. A peer whose advertised address leads back to this node is not contacted.</param>
 sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IMembers? members = null, bool isOpen = false) : IClusterTransport, IPeerNotices, IEventNotices, IAsyncDisposable
 {
     readonly MemberClients clients = new(timeout, members, isOpen);
 
-    /// <summary>Told of each request; events for the history are none.</summary>
+    /// <summary>Called for each request, except event notices.</summary>
     public Action? Sent { get; init; }
 
     public Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) =>
@@ -26,7 +26,7 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
         }
         catch (Refusal refusal)
         {
-            // Whoever answered with an error has taken nothing: another one leads now, or a node of an older version that keeps no history.
+            // An error response means that no event was accepted: that node is not the SPM, or is an earlier release without an event log.
             return refusal is { NeverSent: false, Silence: not null } ? null : false;
         }
     }
@@ -37,7 +37,7 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
     {
         if (self?.IsAnsweredHere(url) == true)
         {
-            // This node would answer for the other one: that it is ready to be SPM, for example.
+            // This node would reply in the peer's place, for example that it is ready to become SPM.
             throw Refusal.Unavailable(
                 $"it advertises the address {url}, which leads back to this node. {NodeAddress.Advice("that node", url)}");
         }

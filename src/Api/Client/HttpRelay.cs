@@ -6,8 +6,8 @@ namespace OvirtSpm.Api.Client;
 static class HttpRelay
 {
     /// <remarks>
-    /// A secret goes no further than the process that validates it, which names the caller instead. That process also checks the
-    /// origin of web pages: the next host would take this one's page for another site's.
+    /// Credentials stop at the process that validates them, which sends the caller's identity instead. So does the Origin header: the next
+    /// host would reject this host's web UI as another site.
     /// </remarks>
     static readonly HashSet<string> ofConnection = new(StringComparer.OrdinalIgnoreCase)
     {

@@ -1,10 +1,10 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>How a host asks the SPM. HTTP is one way; another passes the same contract test.</summary>
-/// <remarks>At least once: a request may arrive twice, which is harmless because it names an absolute size.</remarks>
+/// <summary>Carries a host's extend requests to the SPM. All implementations pass the same contract test.</summary>
+/// <remarks>Delivery is at least once. A duplicate is harmless, because the requested size is absolute.</remarks>
 interface IClusterTransport
 {
-    /// <param name="url">The leader's, from its record on the LUN.</param>
-    /// <exception cref="Refusal">The leader's own words, or that it does not answer.</exception>
+    /// <param name="url">The SPM's address, from its host record.</param>
+    /// <exception cref="Refusal">The SPM rejected the request or did not respond.</exception>
     Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop);
 }

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>How a host tells the SPM what happened there. At most once: an event that is lost costs a line of the history.</summary>
+/// <summary>Sends a host's events to the SPM. Delivery is at most once: a lost event only leaves a gap in the event log.</summary>
 interface IEventNotices
 {
-    /// <param name="url">The SPM's, from its record on the LUN.</param>
-    /// <returns>False: it certainly has none of them, and may be told again. Null: nobody knows, and it is not told again.</returns>
+    /// <param name="url">The SPM's address, from its host record.</param>
+    /// <returns>False if no event was accepted, so they may be resent. Null if the outcome is unknown, so they must not be.</returns>
     Task<bool?> TellAsync(string url, EventNotice notice);
 }

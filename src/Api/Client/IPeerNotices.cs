@@ -1,12 +1,12 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>How hosts tell each other that it is worth looking at the lease now.</summary>
+/// <summary>Sends the handover messages that prompt another host to check the SPM lease immediately.</summary>
 interface IPeerNotices
 {
-    /// <exception cref="Refusal">It did not answer, or not in words of ours.</exception>
+    /// <exception cref="Refusal">The peer did not respond, or its response was invalid.</exception>
     Task<HandOverNoticeReply> TellAsync(string url, HandOverNotice notice);
 
-    /// <summary>Asks the SPM for its role.</summary>
-    /// <exception cref="Refusal">The SPM's own words, or that it does not answer.</exception>
+    /// <summary>Requests a handover from the SPM.</summary>
+    /// <exception cref="Refusal">The SPM rejected the request or did not respond.</exception>
     Task<HandOverReply> AskForHandOverAsync(string url, HandOverRequest request);
 }

@@ -3,18 +3,18 @@ using System.Net.Sockets;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>HTTP with the node of this host over its own socket, and over TCP with those to which it sends its callers on.</summary>
+/// <summary>Connects to this host's node through its Unix socket, and over TCP to the hosts that it redirects to.</summary>
 static class LocalSocket
 {
-    /// <summary>Of an address such as <c>unix:///run/spm/api.sock</c>.</summary>
+    /// <summary>The scheme of an address such as <c>unix:///run/spm/api.sock</c>.</summary>
     public const string Scheme = "unix";
 
-    /// <summary>Stands for the node behind the socket; no other host can have this name.</summary>
+    /// <summary>The placeholder URL for the node behind the socket. No real host can have this name.</summary>
     public static readonly Uri Node = new("http://this-host.invalid/");
 
     public static string AddressOf(string path) => $"{Scheme}://{path}";
 
-    /// <summary>Somebody answers there, and this user may ask.</summary>
+    /// <summary>True if a process listens on the socket and this user may connect to it.</summary>
     public static bool Answers(string path)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Hosts of the pool by their address; connections are kept.</summary>
-/// <param name="members">Whom this host speaks TLS with; null for nobody.</param>
-/// <param name="isOpen">This node answers plain HTTP from everywhere, and speaks it with hosts that have no key.</param>
+/// <summary>Caches one client for each host address, so that connections are reused.</summary>
+/// <param name="members">The pool's hosts and their keys; null disables mutual TLS.</param>
+/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
 sealed class MemberClients(TimeSpan timeout, IMembers? members, bool isOpen) : IAsyncDisposable
 {
     readonly ConcurrentDictionary<string, NodeClient> clients = [];

@@ -4,17 +4,18 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>HTTP with hosts of the pool: encrypted, and each end shows its key.</summary>
+/// <summary>Creates HTTP connections with mutual TLS to the pool's hosts.</summary>
 /// <remarks>
-/// The addresses stay <c>http://</c>, as they stand on the LUN; which way a host speaks stands there, too, so nobody between them can say otherwise.
-/// Hosts of older versions say nothing. They are asked in plain HTTP by nodes that answer it themselves, and on one machine.
+/// Addresses keep the <c>http://</c> scheme of the host records. Whether a host uses TLS is also read from the storage, so an attacker on
+/// the network cannot force a downgrade. Earlier releases publish no key; they are contacted over plain HTTP only on the same machine, or
+/// if this node accepts plain HTTP itself.
 /// </remarks>
 static class MemberConnection
 {
-    /// <param name="isOpen">This node answers plain HTTP from everywhere.</param>
+    /// <param name="isOpen">This node accepts plain HTTP from any address.</param>
     public static SocketsHttpHandler CreateHandler(IMembers members, bool isOpen = false) => new()
     {
-        // The first handshake of a busy host takes seconds. What a guest waits for has a shorter limit of its own.
+        // The first handshake can take seconds on a busy host. Requests that a guest waits for have their own, shorter timeout.
         ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false,
         // An extend must not pay for a handshake.
         PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, PooledConnectionLifetime = Timeout.InfiniteTimeSpan,

@@ -3,8 +3,8 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Keeps connections with hosts of the pool, and makes new ones when this host shows another key.</summary>
-/// <param name="isOpen">This node answers plain HTTP from everywhere.</param>
+/// <summary>Pools the connections to other hosts, and opens new ones when this host's key changes.</summary>
+/// <param name="isOpen">This node accepts plain HTTP from any address.</param>
 sealed class MemberHandler(IMembers members, bool isOpen = false) : HttpMessageHandler
 {
     volatile Kept? kept;
@@ -15,14 +15,14 @@ sealed class MemberHandler(IMembers members, bool isOpen = false) : HttpMessageH
         var (shown, now) = (members.Certificate, kept);
         if (now?.Shown != shown)
         {
-            // What is under way on the others ends there. Their other ends close them when nothing more comes.
+            // Requests in flight finish on the old connections, which the peers close once they are idle.
             kept = now = new Kept(shown, new HttpMessageInvoker(MemberConnection.CreateHandler(members, isOpen)));
         }
         var wasAnnounced = members.IsAnnounced;
         var response = await now.Http.SendAsync(request, cancellationToken);
         if (response.StatusCode == HttpStatusCode.Unauthorized && !(wasAnnounced && members.IsAnnounced))
         {
-            // The user's rights are not the cause, and callers wait out what is unavailable.
+            // The cause is this host's unpublished key, not the user's permissions. Callers retry on Unavailable.
             response.Dispose();
             throw Refusal.Unavailable("a host that this request needs is joining the pool, and is not accepted yet. Try again shortly.");
         }

@@ -3,31 +3,33 @@ using System.Net.Sockets;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Where an address leads that a node tells other hosts.</summary>
-/// <param name="url">What this node tells them.</param>
-/// <param name="listening">Where its API really is.</param>
+/// <summary>A node's advertised address, and checks of where such an address leads.</summary>
+/// <param name="url">The address that this node advertises.</param>
+/// <param name="listening">The endpoint on which its API listens.</param>
 sealed class NodeAddress(string url, IPEndPoint listening)
 {
-    /// <summary>Of a node's API, where nothing else is said.</summary>
+    /// <summary>The default port of a node's API.</summary>
     public const int UsualPort = 7400;
 
     public string Url => url;
 
-    /// <summary>An address that begins with <c>https://</c> and is this node's own port: hosts know by themselves that TLS is spoken there.</summary>
-    /// <remarks>With another port or address, or where this node listens on loopback, something stands before it and has the certificate.</remarks>
+    /// <summary>
+    /// Rewrites an <c>https://</c> address of this node's own port to <c>http://</c>; hosts learn from the storage that it uses TLS.
+    /// </summary>
+    /// <remarks>If the port or address differs, or the node listens on loopback, a proxy terminates TLS and the address is kept.</remarks>
     public static NodeAddress Of(string? advertised, IPEndPoint listening) => new(
         advertised is null ? $"http://{listening}"
         : Uri.TryCreate(advertised, UriKind.Absolute, out var told) && told.Scheme == Uri.UriSchemeHttps && told.Port == listening.Port && !IPAddress.IsLoopback(listening.Address) && LeadsTo(told.DnsSafeHost, listening.Address)
             ? new UriBuilder(told) { Scheme = Uri.UriSchemeHttp }.Uri.GetLeftPart(UriPartial.Authority) : advertised,
         listening);
 
-    /// <summary>Whoever uses it reaches its own machine, or nothing: loopback, "every address", or one that counts on a single cable.</summary>
+    /// <summary>True for an address that other machines cannot use: loopback, wildcard or IPv6 link-local.</summary>
     public static bool IsForOwnHostOnly(string url) => AddressOf(url) is { } address && (IsOfEveryHost(address) || address.IsIPv6LinkLocal);
 
-    /// <summary>As a URL has it.</summary>
+    /// <summary>Encloses an IPv6 address in brackets, for use in a URL.</summary>
     public static string Bracketed(string host) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host;
 
-    /// <summary>Used on this host, the address that another node tells is answered by this one.</summary>
+    /// <summary>True if another node's advertised address, used on this host, leads to this node.</summary>
     public bool IsAnsweredHere(string other)
     {
         if (!Uri.TryCreate(other, UriKind.Absolute, out var told))
@@ -45,7 +47,7 @@ sealed class NodeAddress(string url, IPEndPoint listening)
             IsOfEveryHost(target) && (IsAny(target) || IsAny(listening.Address)) && IsOfEveryHost(listening.Address);
     }
 
-    /// <summary>What its own host's log says at start; null when nothing is to be said.</summary>
+    /// <summary>The startup message for an address that other hosts may be unable to reach; null if there is no problem.</summary>
     public string? Explain() =>
         IsForOwnHostOnly(url) ? $"other hosts cannot reach {url}, which is only suitable for a pool on a single machine. "
             + $"Does the pool span several? {Advice("this node", url)}"
@@ -53,14 +55,14 @@ sealed class NodeAddress(string url, IPEndPoint listening)
             + "other hosts can reach it only if this host forwards their connections."
         : null;
 
-    /// <summary>What to do where a node tells an address that the others cannot use.</summary>
-    /// <param name="node">Which one: "this node", "the SPM's node".</param>
+    /// <summary>Explains how to fix an advertised address that other hosts cannot use.</summary>
+    /// <param name="node">How the message refers to the node: "this node", "the SPM's node".</param>
     public static string Advice(string node, string url) => IsForOwnHostOnly(url)
         ? $"Start {node} with --listen ADDRESS:{(Uri.TryCreate(url, UriKind.Absolute, out var told) ? told.Port : 7400)}, "
             + "where ADDRESS is reachable from the other hosts."
         : $"Correct --listen or --advertise of {node}.";
 
-    /// <summary>A name that nobody knows here is taken for this node's: its own port is what is certain.</summary>
+    /// <summary>A name that does not resolve is assumed to be this node's, since the port is known to match.</summary>
     static bool LeadsTo(string host, IPAddress listening)
     {
         if (IsAny(listening))
@@ -81,7 +83,7 @@ sealed class NodeAddress(string url, IPEndPoint listening)
 
     static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
-    /// <returns>Null for a name that has to be looked up.</returns>
+    /// <returns>Null for an invalid URL, or a name that needs a DNS lookup.</returns>
     static IPAddress? AddressOf(string url)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var told))

@@ -8,11 +8,11 @@ using Polly.Retry;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Requests to one node, sent on to the SPM where that node says so. What fails is told of the host that failed.</summary>
-/// <remarks>Repeats are harmless (the same request id, caller-chosen uuids, absolute sizes), so a lost connection is tried again a few times.</remarks>
+/// <summary>Sends requests to one node and follows its redirects to the SPM. Errors name the host that failed.</summary>
+/// <remarks>A failed connection is retried a few times. Request ids, caller-chosen UUIDs and absolute sizes make that safe.</remarks>
 sealed class NodeCalls : IDisposable
 {
-    /// <summary>While the role moves, two nodes may each take the other for the SPM for a moment.</summary>
+    /// <summary>While the role moves, two nodes may briefly redirect to each other.</summary>
     const int MostRedirects = 50;
 
     readonly HttpClient http;
@@ -20,13 +20,13 @@ sealed class NodeCalls : IDisposable
     readonly SpmSilence? known;
     readonly bool isStrange;
 
-    /// <param name="known">For a node that is asked because it is the SPM: what another one says of it.</param>
+    /// <param name="known">If the node is contacted as the SPM: what another node reports about it, for error messages.</param>
     public NodeCalls(Uri node, TimeSpan timeout, HttpMessageHandler? handler, SpmSilence? known, bool isStrange = false)
     {
         (this.known, this.isStrange) = (known, isStrange);
         Node = node;
         var isLocal = node.Scheme == LocalSocket.Scheme;
-        // No proxy: guests wait for these answers, and a proxy of the environment knows nothing of the hosts' own network.
+        // Bypass any proxy in the environment: guests wait for these replies, and a proxy may not reach the hosts' network.
         http = new HttpClient(handler ?? new SocketsHttpHandler
         {
             PooledConnectionLifetime = TimeSpan.FromMinutes(2), ConnectTimeout = NodeSocket.ReadyLimit,
@@ -48,15 +48,15 @@ sealed class NodeCalls : IDisposable
         }).Build();
     }
 
-    /// <summary>Another host of the pool, to be asked through this one.</summary>
+    /// <summary>Directs all further requests through this node to another host of the pool.</summary>
     public void Mean(string host) => http.DefaultRequestHeaders.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
 
-    /// <summary>As it was named by whoever asks.</summary>
+    /// <summary>The node's address, as the caller gave it.</summary>
     public Uri Node { get; }
 
-    /// <param name="ask">A new request each time, for a path of the node.</param>
-    /// <param name="once">For what is not harmless when it arrives twice.</param>
-    /// <exception cref="Refusal">The answering node's own words, or that there was no answer.</exception>
+    /// <param name="ask">Creates a new request, with a relative URL, for each attempt.</param>
+    /// <param name="once">Disables retries, for a request that is not idempotent.</param>
+    /// <exception cref="Refusal">The node rejected the request or did not respond.</exception>
     public async Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, Func<HttpContent, Task<T>> read, bool once = false)
     {
         var started = Stopwatch.GetTimestamp();
@@ -74,10 +74,10 @@ sealed class NodeCalls : IDisposable
         {
             throw await NoConnectionAsync(spm, NodeSocket.AnswerLimit);
         }
-        // A peer that dies between accepting and being asked for its address makes the class library throw the socket's own exception.
+        // HttpClient throws a bare SocketException if the peer dies after accepting but before its address is queried.
         catch (Exception failed) when (failed is HttpRequestException or SocketException)
         {
-            // The innermost says what went wrong; the others only refer to it.
+            // Only the innermost exception describes the cause.
             var why = failed.GetBaseException().Message.TrimEnd('.');
             throw spm is null
                 ? Silent(why, $"no answer from {Node}: {why}. "
@@ -104,7 +104,7 @@ sealed class NodeCalls : IDisposable
 
     public void Dispose() => http.Dispose();
 
-    /// <summary>Redirects are followed here, so that a caller learns which host did not answer, and that one sends its callers to themselves.</summary>
+    /// <summary>Follows redirects explicitly, to report which host did not respond and to detect a node that redirects to itself.</summary>
     async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> ask, Action<Uri> sentOn)
     {
         Uri? next = null;
@@ -135,7 +135,7 @@ sealed class NodeCalls : IDisposable
         }
     }
 
-    /// <returns>Where the same request is to be sent; null when this is the answer.</returns>
+    /// <returns>The redirect target; null if the response is final.</returns>
     static Uri? NextOf(HttpResponseMessage response)
     {
         if (response.StatusCode is not (HttpStatusCode.TemporaryRedirect or HttpStatusCode.PermanentRedirect) || response.Headers.Location is not { } location
@@ -144,7 +144,7 @@ sealed class NodeCalls : IDisposable
             return null;
         }
         var next = new Uri(asked, location);
-        // What was asked under encryption is not repeated without.
+        // Never follow a redirect from HTTPS to HTTP.
         return next.Scheme == Uri.UriSchemeHttps || next.Scheme == Uri.UriSchemeHttp && asked.Scheme == Uri.UriSchemeHttp ? next : null;
     }
 
@@ -163,7 +163,9 @@ sealed class NodeCalls : IDisposable
         Silence = why, NeverSent = neverSent, Reason = known is null ? null : FailoverReasons.SpmLost,
     };
 
-    /// <summary>The node that was asked lives and sent us on: it knows who the SPM is, and how long that one has been silent.</summary>
+    /// <summary>
+    /// Builds the error for an unresponsive SPM. The node that redirected the request knows the SPM's name and last renewal.
+    /// </summary>
     async Task<Refusal> SpmSilenceAsync(Uri spm, string why)
     {
         var url = DomainPath.NodeOf(spm);
@@ -175,7 +177,7 @@ sealed class NodeCalls : IDisposable
         }
         catch (Exception unknown) when (unknown is HttpRequestException or SocketException or JsonException or OperationCanceledException or NotSupportedException)
         {
-            // Then it is told without.
+            // Report the error without these details.
         }
         return new Refusal(RefusalCode.Unavailable, SpmSilence.Of(status, url).Describe(why))
         {
@@ -195,7 +197,7 @@ sealed class NodeCalls : IDisposable
         }
         catch (JsonException)
         {
-            // Not one of ours: a proxy, or another service at this address.
+            // The response is not from a node, but from a proxy or another service at this address.
         }
         var isUnknown = response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed;
         return new Refusal(

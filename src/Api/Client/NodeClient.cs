@@ -11,8 +11,10 @@ sealed class NodeClient : IPeerNode, IDisposable
 {
     readonly NodeCalls calls;
 
-    /// <param name="isStrange">A node of another pool: it must not send this one to anybody, above all not back to this host.</param>
-    /// <param name="spm">What is known of this node, when it is asked because it is the SPM.</param>
+    /// <param name="isStrange">
+    /// The node belongs to another pool. Its redirects are not followed, because they could lead anywhere, including back to this host.
+    /// </param>
+    /// <param name="spm">If the node is contacted as the SPM: details for the error message in case it does not respond.</param>
     public NodeClient(string url, TimeSpan? timeout = null, HttpMessageHandler? handler = null, SpmSilence? spm = null, bool isStrange = false)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https" or LocalSocket.Scheme))
@@ -25,12 +27,14 @@ sealed class NodeClient : IPeerNode, IDisposable
     /// <summary>Set for the commands of a user: see <see cref="FailoverWait"/>.</summary>
     public bool WaitsForFailover { get; init; }
 
-    /// <summary>Others could read what is said.</summary>
+    /// <summary>The address uses unencrypted HTTP.</summary>
     public bool IsPlain => calls.Node.Scheme == Uri.UriSchemeHttp;
 
-    /// <summary>Asks another host of the pool through this node.</summary>
+    /// <summary>Directs all further requests through this node to another host of the pool.</summary>
     /// <param name="host">Its name or host id; null for this one.</param>
-    /// <exception cref="Refusal">There is no such host, or this node is too old to ask it and would do everything itself.</exception>
+    /// <exception cref="Refusal">
+    /// The host does not exist, or this node is an earlier release that would execute the requests itself.
+    /// </exception>
     public async Task<NodeClient> OnAsync(string? host)
     {
         if (host is not null)
@@ -50,14 +54,14 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     /// <summary>Requests for the SPM go through this node, not straight to the SPM.</summary>
     /// <remarks>
-    /// A node that has just started does not know the SPM's key yet. It looks for it at the first request that it must pass on.
+    /// A node that has just started does not know the SPM's key yet. It looks the key up when it first has to forward a request.
     /// </remarks>
     public bool Relays(StatusReply status) => status.LeaderId == status.HostId || status.PassesOn
         || calls.Node.Scheme == LocalSocket.Scheme && status.LeaderUrl is { } leader && !NodeAddress.IsForOwnHostOnly(leader);
 
     public Task<StatusReply> StatusAsync() => SendAsync<StatusReply>(HttpMethod.Get, "v1/status");
 
-    /// <summary>What time another host has, by its own clock; null when it does not say.</summary>
+    /// <summary>Returns the current time on another host; null if it does not report one.</summary>
     public Task<DateTimeOffset?> ClockOfAsync(string host) => calls.AskAsync("v1/status", () =>
     {
         var request = new HttpRequestMessage(HttpMethod.Get, "v1/status");
@@ -94,7 +98,7 @@ sealed class NodeClient : IPeerNode, IDisposable
         return await SendAsync<TReply>(method, path, body);
     }
 
-    /// <summary>Begins long work, and does not wait for its end.</summary>
+    /// <summary>Starts a task without waiting for it to finish.</summary>
     public Task<TaskReply> BeginAsync(ITaskRequest request)
     {
         var (method, path, body) = PoolRoutes.CallOf(request);
@@ -103,7 +107,7 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<IReadOnlyList<TaskReply>> TasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/tasks");
 
-    /// <param name="wait">How long to wait for its end before answering.</param>
+    /// <param name="wait">How long to wait for the task to finish before returning its state.</param>
     public async Task<TaskReply> TaskAsync(string task, TimeSpan wait = default)
     {
         var asked = Stopwatch.GetTimestamp();
@@ -112,7 +116,7 @@ sealed class NodeClient : IPeerNode, IDisposable
         var left = wait - Stopwatch.GetElapsedTime(asked);
         if (!reply.HasEnded && left > TimeSpan.Zero)
         {
-            // The next SPM answers at once for work that it knows from the journal only: a caller that waits for the end would ask all the time.
+            // A new SPM replies immediately for a task that it knows only from the journal. Keep the caller from busy polling.
             await Task.Delay(left);
         }
         return reply;
@@ -120,7 +124,7 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<TaskReply> CancelTaskAsync(string task) => SendAsync<TaskReply>(HttpMethod.Delete, TaskPath(task));
 
-    /// <summary>Cancels it and waits for its end, if anybody is there to be told.</summary>
+    /// <summary>Cancels a task and waits for it to stop. Errors are ignored.</summary>
     public async Task EndTaskAsync(string task)
     {
         try
@@ -132,7 +136,7 @@ sealed class NodeClient : IPeerNode, IDisposable
         }
         catch (Refusal)
         {
-            // What it held ends with it, or by its own patience. Why the caller stopped is what counts.
+            // The task's resources are released when its SPM stops or the task times out. Do not mask the caller's own error.
         }
     }
 
@@ -145,7 +149,7 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<TransferReply> ChangeUploadAsync(string transfer, UploadChange change) => SendAsync<TransferReply>(HttpMethod.Patch, Transfer(transfer) + "/content", change);
 
-    /// <summary>A piece of an upload. Sent again, it comes to the same.</summary>
+    /// <summary>Writes one range of an upload. The call is idempotent.</summary>
     public Task<TransferReply> PutAsync(string transfer, long offsetBytes, ReadOnlyMemory<byte> data) => AskAsync<TransferReply>("v1/transfers", () =>
     {
         var request = new HttpRequestMessage(HttpMethod.Put, Transfer(transfer) + "/content") { Content = new ReadOnlyMemoryContent(data) };
@@ -153,12 +157,12 @@ sealed class NodeClient : IPeerNode, IDisposable
         return request;
     });
 
-    /// <summary>A piece of a download, all of it or an error.</summary>
+    /// <summary>Reads one range of a download. A short read is an error.</summary>
     public Task<byte[]> GetAsync(string transfer, long offsetBytes, int length) => ReadAsync(Transfer(transfer) + "/content", offsetBytes, length);
 
     public Task<DepartureReply> BeginDepartureAsync(DepartureRequest request) => SendAsync<DepartureReply>(HttpMethod.Post, "v1/departures", request);
 
-    /// <summary>A piece of a volume that leaves, all of it or an error.</summary>
+    /// <summary>Reads one range of a volume that is being moved. A short read is an error.</summary>
     public Task<byte[]> GetAsync(string departure, Guid volume, long offsetBytes, int length) =>
         ReadAsync($"{Transfer(departure)}/volumes/{volume}/content", offsetBytes, length);
 
@@ -227,11 +231,11 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<GuestReply> WatchGuestAsync(WatchGuestRequest request) => SendAsync<GuestReply>(HttpMethod.Post, "v1/guests", request);
 
-    /// <returns>Whom it watches still.</returns>
+    /// <returns>The guests that the node still watches.</returns>
     public Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name) =>
         SendAsync<IReadOnlyList<GuestReply>>(HttpMethod.Delete, "v1/guests/" + Uri.EscapeDataString(name));
 
-    /// <summary>Sent once: another one would be made for each.</summary>
+    /// <summary>Not retried, because each request creates a new CA.</summary>
     public Task<AuthorityReply> RenewAuthorityAsync() => SendAsync<AuthorityReply>(HttpMethod.Post, "v1/authority/renew", once: true);
 
     public Task<HandOverReply> HandOverAsync(HandOverRequest request) => SendAsync<HandOverReply>(HttpMethod.Post, "v1/handover", request);
@@ -240,7 +244,7 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<HandOverNoticeReply> TellAsync(HandOverNotice notice) => SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
 
-    /// <summary>Sent once: an event must not stand in the history twice.</summary>
+    /// <summary>Not retried, because an event must not be logged twice.</summary>
     public Task<EventNoticeReply> TellAsync(EventNotice notice) => SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);
 
     public Task<HostWishesReply> WishAsync(string host, HostWishesRequest request) =>

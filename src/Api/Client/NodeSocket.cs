@@ -3,13 +3,16 @@ using System.Net.Sockets;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>A connection to a node. A machine that is off is known soon; one that is busy, this one included, has time.</summary>
+/// <summary>Connects to a node. A host that is down is detected quickly, while a busy host at either end gets more time.</summary>
 static class NodeSocket
 {
-    /// <summary>For the other end's kernel, which answers however busy its programs are.</summary>
+    /// <summary>The timeout for the TCP handshake, which the peer's kernel completes however busy its processes are.</summary>
     public static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>For all of it: a command that has just started compiles its code, loads OpenSSL and shakes hands, beside the guests of its host.</summary>
+    /// <summary>
+    /// The timeout for the whole setup. A new process must JIT-compile, load OpenSSL and negotiate TLS while it competes with guests for
+    /// CPU.
+    /// </summary>
     public static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(20);
 
     /// <exception cref="TimeoutException">Nothing answered within <see cref="AnswerLimit"/>.</exception>
@@ -20,7 +23,7 @@ static class NodeSocket
             : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            // The limit runs from when the call is made.
+            // The timeout starts only after the connect call has been issued.
             await socket.ConnectAsync(node, stop).AsTask().WaitAsync(AnswerLimit, stop);
             return new NetworkStream(socket, ownsSocket: true);
         }

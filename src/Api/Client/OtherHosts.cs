@@ -2,8 +2,8 @@ using OvirtSpm.Api.Web;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Asks hosts of the pool for the page of this one, as a host of the pool.</summary>
-/// <param name="isOpen">This node answers plain HTTP from everywhere, and speaks it with hosts that have no key.</param>
+/// <summary>Queries the other hosts for this node's web UI, authenticated with this host's key.</summary>
+/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
 sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisposable
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);

@@ -1,12 +1,12 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>A volume of another domain as a disk that is read: a download from its SPM, of one moment.</summary>
-/// <param name="name">For people: what is read.</param>
+/// <summary>A read-only, point-in-time view of a volume in another domain, backed by a download from that domain's SPM.</summary>
+/// <param name="name">The disk's name in error messages.</param>
 sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : IRawDisk
 {
     static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>However busy the other side is, nobody here waits longer to be let go.</summary>
+    /// <summary>The longest wait for the remote SPM to close the download.</summary>
     static readonly TimeSpan PartingLimit = TimeSpan.FromSeconds(5);
 
     volatile bool isBroken;
@@ -14,8 +14,8 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     public long SizeBytes => transfer.SizeBytes;
 
     /// <param name="url">Any node of the domain.</param>
-    /// <param name="token">Null: as this program's environment says.</param>
-    /// <exception cref="Refusal">Nobody answers, or there is no such volume.</exception>
+    /// <param name="token">The access token; null uses <c>SPM_TOKEN</c>.</param>
+    /// <exception cref="Refusal">The domain does not respond, or the volume does not exist.</exception>
     public static Task<RemoteDisk> OpenAsync(string url, string? token, string reference, string name, CancellationToken stop) => AskAsync(name, async () =>
     {
         NodeClient Connect(string address) => TokenClient.Of(
@@ -74,7 +74,7 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
 
     public Task FlushAsync(CancellationToken stop) => throw new NotSupportedException();
 
-    /// <summary>The other side keeps the volume as it is until it is told.</summary>
+    /// <summary>Closes the download. Until then, the remote SPM keeps the volume unchanged.</summary>
     public async ValueTask DisposeAsync()
     {
         await (isBroken ? EndAsync(spm, transfer.Transfer) : PartAsync(spm.FinishTransferAsync(transfer.Transfer)));
@@ -91,7 +91,7 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
         }
         catch (Exception silent) when (silent is Refusal or TimeoutException)
         {
-            // It ends the download itself when nobody has read for a while.
+            // The remote SPM closes an idle download by itself.
         }
     }
 

@@ -4,16 +4,16 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Another pool as the one that a volume leaves: its SPM is asked over HTTP.</summary>
+/// <summary>The source pool of a move, accessed through its SPM's HTTP API.</summary>
 /// <remarks>
-/// Each departure is begun at the SPM of that moment and ends with it. What became of one whose end was not answered is asked of whoever
-/// is SPM by then: the journal there knows it by its id (R24).
+/// A departure is bound to the SPM that started it. If the reply to its completion is lost, the current SPM is queried for the outcome,
+/// which the journal stores under the departure's id (R24).
 /// </remarks>
 sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
 {
     static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>A sixth of what a departure waits for.</summary>
+    /// <summary>The keepalive interval: a sixth of a departure's idle timeout.</summary>
     static readonly TimeSpan KeepInterval = TimeSpan.FromSeconds(10);
 
     static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
@@ -30,9 +30,9 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     public Guid Domain { get; private set; }
 
     /// <param name="url">Any node of the pool.</param>
-    /// <param name="token">With which it may be asked; null where hosts of this pool may ask without.</param>
-    /// <param name="connect">How a node is reached, when not over the network.</param>
-    /// <exception cref="Refusal">Nobody answers there.</exception>
+    /// <param name="token">The access token; null if the source accepts this host without one.</param>
+    /// <param name="connect">Creates the client for a node; null connects over the network.</param>
+    /// <exception cref="Refusal">The node does not respond.</exception>
     public static async Task<RemoteMoveSource> OpenAsync(string url, RequestIds ids, TimeProvider clock, Func<string, NodeClient>? connect = null, string? token = null)
     {
         var source = new RemoteMoveSource(url, ids, clock, connect ?? (address => TokenClient.Of(
@@ -43,7 +43,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             source.Domain = Guid.TryParse(status.Domain, out var domain)
                 ? domain
                 : throw Refusal.Unavailable($"{url} reports the domain '{status.Domain}', which is not a UUID: is that a node?");
-            // Whoever is asked first may be gone when it counts.
+            // Remember all nodes, because the first one may be down when the outcome has to be queried.
             source.nodes = [url, .. (await source.At(url).HostsAsync())
                 .Where(host => host.State is not ("dead" or "fail")).Select(host => host.Url)
                 .OfType<string>().Where(other => other.Length > 0 && other != url)];
@@ -115,7 +115,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         }
         catch
         {
-            // Also one whose beginning was not answered: the volume there should not wait for somebody who is gone.
+            // Cancel even if the start was not acknowledged, so that the source volume does not stay locked until the timeout.
             await spm.EndTaskAsync(id);
             throw;
         }
@@ -163,7 +163,8 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
                     return ended.State == "done";
                 }
                 running = true;
-                // It may never have arrived. Asked twice it is done once; an SPM that found it in the journal ends it by itself.
+                // The finish request may have been lost, and is idempotent. An SPM that found the removal in the journal completes it
+                // anyway.
                 await FinishAsync(spm, id);
                 return true;
             }
@@ -173,7 +174,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             }
             catch (Refusal)
             {
-                // Another SPM is being elected there, or works on it.
+                // The source is electing a new SPM, or that SPM is still recovering the operation.
             }
         }
         return false;
@@ -194,12 +195,14 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             }
             catch (Refusal)
             {
-                // Whoever reads next, or finishes, is told the reason.
+                // The next read or the finish request reports the error.
             }
         }
     }
 
-    /// <summary>Straight to the SPM: a redirect would cost every piece a round trip, and each departure has one SPM anyway.</summary>
+    /// <summary>
+    /// Connects directly to the SPM. A redirect would add a round trip to every read, and a departure is bound to one SPM anyway.
+    /// </summary>
     async Task<NodeClient> LeaderAsync()
     {
         Refusal? silent = null;
@@ -222,7 +225,9 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             $"domain {Domain} currently has no SPM, or its address is unknown. Try again in a few seconds.").Because(FailoverReasons.NoSpm);
     }
 
-    /// <remarks>Also what the other pool says of its SPM: this host's own sockets are none of its business.</remarks>
+    /// <remarks>
+    /// Rejects Unix socket addresses, including those that the other pool reports: it must not direct requests to this host's sockets.
+    /// </remarks>
     NodeClient At(string url) => url.StartsWith(LocalSocket.Scheme, StringComparison.OrdinalIgnoreCase)
         ? throw Refusal.Invalid($"'{url}' is not an address at which this pool's SPM can contact another pool: "
             + "http://HOST:PORT is expected.") : clients.GetOrAdd(url, connect);

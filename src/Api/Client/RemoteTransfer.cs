@@ -3,11 +3,11 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Makes of a raw disk in a file a new file of another format.</summary>
+/// <summary>Converts a raw image file to a new file in another format.</summary>
 delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop);
 
-/// <summary>Brings disks in and out through the SPM: the files are this host's, the contents go over HTTP, and what reads as zeros does not.</summary>
-/// <param name="open">What a file reads as.</param>
+/// <summary>Imports and exports local files through the SPM's HTTP API. Zero ranges are not transferred as data.</summary>
+/// <param name="open">Opens the guest-visible content of an image file.</param>
 sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
 {
     const int PieceBytes = UploadSender.PieceBytes;
@@ -140,7 +140,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         });
     }
 
-    /// <param name="send">Returns when the SPM has acknowledged all of it. It is called again after a failover.</param>
+    /// <param name="send">Sends the data and returns when the SPM has acknowledged all of it. It is called again after a failover.</param>
     Task<VolumeReply> UploadAsync(
         UploadRequest request, IProgress<double> progress, CancellationToken stop, Func<UploadSender, Task> send) =>
         new FailoverWait([asked], progress, stop).RunAsync(request.Volume.Request ?? ids.Next(), async id =>
@@ -164,7 +164,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             {
                 await sender.SendAsync(new DiskRun(extent.Start, extent.Length, Zero: extent.Kind != MapKind.Data), async (at, into) =>
                 {
-                    // A refused image is not sent to its end.
+                    // Stop sending as soon as the image has been rejected.
                     await (whole.IsFaulted ? whole : Task.CompletedTask);
                     await image.File.ReadAsync(extent.Offset!.Value + at - extent.Start, into);
                 });
@@ -172,7 +172,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
         catch (Qcow2Refused)
         {
-            // The checks of the whole image report it.
+            // The validation of the complete image reports this error.
         }
     }
 
@@ -190,7 +190,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
     }
 
-    /// <summary>However it ends, the SPM does not wait for us any longer.</summary>
+    /// <summary>Runs a transfer and cancels its task on any failure, so that the SPM does not keep waiting for this client.</summary>
     static async Task<T> InAsync<T>(NodeClient spm, string transfer, CancellationToken stop, Func<Task<T>> act)
     {
         try
@@ -199,7 +199,8 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
         catch
         {
-            // Ctrl-C reaches the tools that read the file, too, and 'spm task cancel' takes the transfer away: what fails then is only a consequence.
+            // Ctrl-C also kills the tools that read the file, and 'spm task cancel' removes the transfer. Report the cancellation, not the
+            // resulting error.
             var cancelled = stop.IsCancellationRequested || await StateAsync(spm, transfer) is "cancelling" or "cancelled";
             await spm.EndTaskAsync(transfer);
             if (cancelled && await StateAsync(spm, transfer) == "cancelled")
@@ -210,7 +211,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
     }
 
-    /// <returns>Null when the SPM does not say.</returns>
+    /// <returns>Null if the query fails.</returns>
     static async Task<string?> StateAsync(NodeClient spm, string transfer)
     {
         try
@@ -223,7 +224,10 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
     }
 
-    /// <summary>Straight to the SPM: a redirect would send every piece twice. When it is the node that was asked, in the same way: this user may have no other.</summary>
+    /// <summary>
+    /// Avoids redirects, which would send all data twice. If the original node is the SPM or forwards to it, its address is kept, because
+    /// this user may have access through no other.
+    /// </summary>
     async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
         ? TokenClient.OfUser(asked.Relays(status) ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
         : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.")

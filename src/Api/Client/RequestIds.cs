@@ -2,9 +2,9 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>R24: numbers what one program asks for. The same request keeps its id however often it is sent.</summary>
-/// <param name="host">The asking host's id; 0 for a person's command.</param>
-/// <param name="life">Drawn at the start of the program.</param>
+/// <summary>R24: generates the request ids of one process. A request keeps its id on every retry.</summary>
+/// <param name="host">The requesting host's id; 0 for a user's command.</param>
+/// <param name="life">A random value chosen when the process starts.</param>
 sealed class RequestIds(int host, Guid life)
 {
     long counter;

@@ -2,15 +2,18 @@ using System.Globalization;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>What a caller is told when the SPM does not answer: which host that is, since when it is silent, and when another one takes over.</summary>
-/// <param name="Name">Null when its record is not known.</param>
-/// <param name="Silent">Since its lease was last seen to be renewed; null when that is not known.</param>
+/// <summary>
+/// Builds the error message for an unresponsive SPM: which host it is, when it last renewed its lease, and when another host will take
+/// over.
+/// </summary>
+/// <param name="Name">The SPM's host name; null if its record is unknown.</param>
+/// <param name="Silent">The time since its last observed lease renewal; null if unknown.</param>
 /// <param name="Bound">The longest time from a crash to the next SPM.</param>
-/// <param name="IsElsewhere">It is another machine's, and the address that it tells leads back to the machine that uses it.</param>
+/// <param name="IsElsewhere">The SPM is on another machine, but advertises an address that works only locally.</param>
 sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? Bound, bool IsElsewhere)
 {
-    /// <param name="status">What another node says of the pool; null when it does not answer either.</param>
-    /// <param name="url">Where the SPM was asked.</param>
+    /// <param name="status">The status from another node; null if that does not respond either.</param>
+    /// <param name="url">The address at which the SPM was contacted.</param>
     public static SpmSilence Of(StatusReply? status, string url)
     {
         var known = status?.LeaderUrl?.TrimEnd('/') == url.TrimEnd('/') ? status : null;
@@ -19,7 +22,7 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
             status is { FailoverBoundSeconds: > 0 } ? TimeSpan.FromSeconds(status.FailoverBoundSeconds) : null, known?.LeaderOutOfReach ?? false);
     }
 
-    /// <param name="why">What came instead of an answer.</param>
+    /// <param name="why">The transport error.</param>
     public string Describe(string why)
     {
         var said = $"the SPM{(Name is null ? "" : $" '{Name}'")} does not answer at {Url.TrimEnd('/')} ({why.TrimEnd('.')}).";
@@ -28,7 +31,7 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
             : $"{said} {Outlook()} It is safe to retry.";
     }
 
-    /// <summary>When there is an SPM again if this one is dead.</summary>
+    /// <summary>Describes when another host will take over if the SPM is dead.</summary>
     public string Outlook()
     {
         var since = Silent is { } silent ? $"It renewed its lease {Seconds(silent)} ago; if" : "If";

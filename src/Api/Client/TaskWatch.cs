@@ -2,19 +2,23 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Follows long work at the SPM to its end, over a change of SPM, too.</summary>
+/// <summary>Polls a task on the SPM until it finishes, even across a failover.</summary>
 sealed class TaskWatch(NodeClient node, IProgress<double> progress, CancellationToken stop)
 {
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Longer than a failover takes with any timeouts in use is not needed: what became of the work can be asked at any time.</summary>
+    /// <summary>
+    /// How long to wait for an SPM. This only has to cover a failover, because the task's outcome can also be queried later.
+    /// </summary>
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(5);
 
-    /// <returns>The result; where nobody remembers it, the volume as it is, or that nothing more was freed.</returns>
-    /// <exception cref="OperationCanceledException">It was stopped from here, and has ended.</exception>
+    /// <returns>
+    /// The task's result. If that was not retained: the volume's current state, or for a deletion a reply with 0 bytes freed.
+    /// </returns>
+    /// <exception cref="OperationCanceledException">The task was cancelled and has stopped.</exception>
     public async Task<object> RunAsync(ITaskRequest request)
     {
-        // Its id becomes the task's.
+        // The request id becomes the task id.
         var ended = await EndOfAsync(request.Request, await node.BeginAsync(request));
         return request is DeleteVolumeRequest
             ? ended.Deleted ?? new DeleteVolumeReply(request.Volume, 0, 0)
@@ -23,7 +27,7 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
 
     async Task<TaskReply> EndOfAsync(string? id, TaskReply task)
     {
-        // Ours, whatever the answer's: the next SPM knows it by this one.
+        // Poll by the request id, whatever the reply contains: the next SPM knows the task only by that id.
         task = await FollowAsync(id is null ? task : task with { Task = id });
         if (task.State == "cancelled" || (stop.IsCancellationRequested && task.State == "failed"))
         {
@@ -54,7 +58,7 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
             }
             catch (Refusal gone) when (gone.Code is RefusalCode.Unavailable or RefusalCode.NotLeader && Stopwatch.GetElapsedTime(heard) < SilenceLimit)
             {
-                // Another SPM is being elected; it knows, or will know, what became of it.
+                // A new SPM is being elected, and will know the task's outcome.
                 if (!told)
                 {
                     told = true;

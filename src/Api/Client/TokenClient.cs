@@ -1,15 +1,15 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Nodes as somebody asks them who may have a token: without one as ever, with one over HTTPS.</summary>
+/// <summary>Creates node clients that use HTTPS and a token if one is given, and the unchanged address otherwise.</summary>
 static class TokenClient
 {
-    /// <summary>As the person or program that started this one: with one token, or one for each of several pools.</summary>
+    /// <summary>Authenticates with <c>SPM_TOKEN</c>, which may contain one token for each of several pools.</summary>
     public static NodeClient OfUser(string url, TimeSpan? timeout = null, SpmSilence? spm = null) =>
         Of(url, Environment.GetEnvironmentVariable("SPM_TOKEN"), timeout, spm, isStrange: false, "SPM_TOKEN");
 
     /// <param name="isStrange">As in <see cref="NodeClient"/>.</param>
-    /// <param name="source">Where the token comes from, for people.</param>
-    /// <exception cref="Refusal">What should be a token is none.</exception>
+    /// <param name="source">The origin of the token, for error messages.</param>
+    /// <exception cref="Refusal">A token is malformed.</exception>
     public static NodeClient Of(string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isStrange, string source)
     {
         var tokens = (given ?? "").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Select(text => AccessToken.Parse(text) ?? throw Refusal.Invalid(
@@ -20,7 +20,8 @@ static class TokenClient
         {
             return new NodeClient(url, timeout, spm: spm, isStrange: isStrange) { WaitsForFailover = !isStrange };
         }
-        // What hosts and people note down begins with http://. One port answers both; on that of the web no node does.
+        // Addresses are usually written with http://, and the same port serves HTTPS. No node listens on port 80, so use the default API
+        // port.
         var port = address.Scheme == Uri.UriSchemeHttp && address.IsDefaultPort ? NodeAddress.UsualPort : address.Port;
         var there = new UriBuilder(address) { Scheme = Uri.UriSchemeHttps, Port = port };
         var connection = new TokenConnection(tokens, NodeAddress.IsForOwnHostOnly(url))

@@ -7,10 +7,14 @@ using System.Text.Json;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>HTTPS with a pool from another machine, with a token. The secret is sent only when the other end has proven that it is a host of the token's pool.</summary>
+/// <summary>
+/// An HTTPS connection that authenticates with a token. The secret is sent only after the server has proven that it belongs to the token's
+/// pool.
+/// </summary>
 /// <remarks>
-/// A token names the pool's authority by the hash of its key. The other end is asked for the authority first, over a connection that is not
-/// believed yet. Then all connections count by what the authority signed: neither a name nor a clock, so it works through tunnels, too.
+/// A token pins the pool's CA by the hash of its key. The client first fetches the CA certificate over a connection that is not yet
+/// trusted. All connections must then have a certificate signed by that CA. Host names and validity periods are not checked, so tunnels
+/// work too.
 /// </remarks>
 sealed class TokenConnection : DelegatingHandler
 {
@@ -24,8 +28,8 @@ sealed class TokenConnection : DelegatingHandler
     AccessToken? mine;
     volatile bool isKnown;
 
-    /// <param name="tokens">Those of several pools: each node gets its own pool's.</param>
-    /// <param name="isHere">The node is on this machine, and knows its users without a token, too.</param>
+    /// <param name="tokens">Tokens for one or more pools. A node receives only the token of its own pool.</param>
+    /// <param name="isHere">The node is on this machine, and can identify local users without a token.</param>
     public TokenConnection(IReadOnlyList<AccessToken> tokens, bool isHere = false)
     {
         (this.tokens, this.isHere) = (tokens, isHere);
@@ -59,11 +63,11 @@ sealed class TokenConnection : DelegatingHandler
         return await base.SendAsync(request, cancellationToken);
     }
 
-    /// <returns>Null where a node of this machine is asked without one.</returns>
+    /// <returns>The pool's token; null if there is none and the node is on this machine.</returns>
     async Task<AccessToken?> IntroduceAsync(Uri address, CancellationToken stop)
     {
         var node = address.GetLeftPart(UriPartial.Authority);
-        // By this name HttpClient asks for the certificate, too.
+        // HttpClient also uses the Host header as the TLS server name.
         using var request = new HttpRequestMessage(HttpMethod.Get, address) { Headers = { Host = ServerName } };
         using var response = await base.SendAsync(request, stop);
         if (!response.IsSuccessStatusCode || await ReadAsync(response) is not { } named)

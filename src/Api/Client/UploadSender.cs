@@ -22,7 +22,7 @@ sealed class UploadSender(NodeClient spm, string transfer, long sizeBytes, IProg
         var gaps = new Queue<(long OffsetBytes, long LengthBytes)>(sent.Missing(int.MaxValue));
         foreach (var run in runs)
         {
-            // QEMU counts whole sectors: what it adds behind the end is in no gap.
+            // QEMU rounds the size up to whole sectors. The padding is outside every gap, so it is not sent.
             for (var end = run.Start + run.Length; gaps.TryPeek(out var gap) && gap.OffsetBytes < end; gaps.Dequeue())
             {
                 var (from, gapEnd) = (Math.Max(run.Start, gap.OffsetBytes), gap.OffsetBytes + gap.LengthBytes);

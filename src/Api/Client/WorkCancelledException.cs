@@ -1,4 +1,4 @@
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Work that a person stopped, and what became of it.</summary>
+/// <summary>A user cancelled the operation. The message describes the outcome.</summary>
 sealed class WorkCancelledException(string message) : OperationCanceledException(message);

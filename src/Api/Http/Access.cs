@@ -6,15 +6,17 @@ using Microsoft.AspNetCore.Routing;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Lets a request through when whoever sent it has the role of its route.</summary>
-/// <param name="members">The hosts of the pool; null where they show no keys.</param>
+/// <summary>Admits a request if the caller has the role that its route requires.</summary>
+/// <param name="members">The pool's hosts and their keys; null without mutual TLS.</param>
 /// <param name="auth">Authenticates remote users; null where no tokens are known.</param>
 sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? auth = null)
 {
-    /// <summary>For whom a host of the pool asks: believed from these only.</summary>
+    /// <summary>Identifies the user of a forwarded request. It is trusted only from the pool's hosts and from the gateway.</summary>
     public const string CallerHeader = "Spm-Caller";
 
-    /// <summary>Once a connection, and only when a route wants to know: who is at the other end of it does not change.</summary>
+    /// <summary>
+    /// Sets up the peer lookup for a connection. It runs only when a route needs it, and its result is cached for the connection.
+    /// </summary>
     public ConnectionDelegate Remember(ConnectionDelegate next) => connection =>
     {
         if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket })
@@ -24,7 +26,9 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         return next(connection);
     };
 
-    /// <summary>For the socket to which a gateway connects. Its own user counts for nothing: it relays other callers.</summary>
+    /// <summary>
+    /// Marks connections on the gateway's socket. A request there has the role of the relayed caller, not that of the gateway's user.
+    /// </summary>
     public ConnectionDelegate RememberGateway(ConnectionDelegate next) => connection =>
     {
         if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket })
@@ -46,24 +50,26 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
             { } least when context.Connection.ClientCertificate is not null => AskMemberAsync(least, context, next),
             { } least when auth is not null && TokenOf(context.Request) is { } shown => AskTokenAsync(shown, least, context, next),
             { } least when context.Features.Get<Gateway>() is { } gateway => AskGatewayAsync(gateway, least, context, next),
-            // Read every few seconds: nobody is looked for who sees it in any case.
+            // Metrics are scraped every few seconds and are open to all local users, so skip the user lookup.
             Role.Metrics when context.Features.Get<Asking>() is { IsElsewhere: false } => next(context),
             { } least when context.Features.Get<Asking>() is { } asking => asking.Known is { } known && known.Role >= least ? next(context) : AskAsync(asking, least, context, next),
             _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "access denied: this route has no required role defined."),
         };
     }
 
-    /// <summary>For what only some of those may ask who may use the route.</summary>
-    /// <exception cref="Refusal">Whoever asks may not.</exception>
+    /// <summary>Checks a request that may need a higher role than its route does.</summary>
+    /// <exception cref="Refusal">The caller lacks the role.</exception>
     public static T Require<T>(HttpContext context, Role least, T request) => CallerOf(context) is var caller && caller?.Role >= least
         ? request : throw new Refusal(RefusalCode.Denied, Lacks(caller ?? new Caller(Role.None, "somebody"), least));
 
     public static bool IsFromGateway(HttpContext context) => context.Features.Get<Gateway>() is not null;
 
-    /// <returns>The one behind a request that was let in; null when its route does not ask for him.</returns>
+    /// <returns>The caller of an admitted request; null if the route did not need to identify it.</returns>
     public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Asking>()?.Known;
 
-    /// <summary>Asked of the LUN's keys with every request: a host that was declared dead has no say on a connection that it kept.</summary>
+    /// <summary>
+    /// Checks the host's key on every request, so that a host that was declared dead cannot keep using an open connection.
+    /// </summary>
     async Task AskMemberAsync(Role least, HttpContext context, RequestDelegate next)
     {
         if (members is null || await members.FindAsync(context.Connection.ClientCertificate!) is not { } host)
@@ -74,20 +80,22 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         }
         var named = context.Request.Headers[CallerHeader];
         var caller = named.Count == 0 ? new Caller(Role.Member, $"host id {host}")
-            // A role that this version does not know is none.
+            // A role that this release does not know grants no access.
             : Caller.Of(named.ToString()) is { } person ? person with { Who = $"{person.Who}, through host id {host}" }
             : new Caller(Role.None, $"an unidentified client, through host id {host},");
         await LetInAsync(caller, least, context, next);
     }
 
-    /// <summary>A TLS connection comes unchanged from another machine, so only a plain one can name a caller.</summary>
+    /// <summary>
+    /// The gateway passes TLS connections through from other machines, so the caller header is trusted only on a plain connection.
+    /// </summary>
     static async Task AskGatewayAsync(Gateway gateway, Role least, HttpContext context, RequestDelegate next) =>
         await (!context.Request.IsHttps && await gateway.Process.FindAsync() is { Role: Role.Admin }
             && Caller.Of(context.Request.Headers[CallerHeader].ToString()) is { } caller
             ? LetInAsync(caller, least, context, next)
             : Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "this request needs a token or the key of a host."));
 
-    /// <remarks>Other kinds of authorization are for whatever stands before a node, and were never looked at here.</remarks>
+    /// <remarks>Other credentials are ignored: they may be intended for a proxy in front of the node.</remarks>
     public static string? TokenOf(HttpRequest request) =>
         (request.Headers.Authorization.ToString() is var header && header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase) ? header[7..].Trim() : PageCookie.TokenOf(request)) is { } token
         && token.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal) ? token : null;

@@ -3,10 +3,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary><c>GET /openapi.json</c>: the routes for programs that make clients of them.</summary>
+/// <summary>Serves the OpenAPI document, <c>GET /openapi.json</c>.</summary>
 /// <remarks>
-/// <c>openapi.json</c> beside this file is made from the routes by a test, which fails when they differ. A node that made it when asked would keep 65 MB for it
-/// and need 0.6 s (measured; an idle node has 48 MB), and everybody may ask.
+/// A test generates <c>openapi.json</c> from the routes, and fails if it is outdated. Generating it on demand would take 0.6 s and retain
+/// 65 MB (measured; an idle node uses 48 MB), on a route that needs no authentication.
 /// </remarks>
 static class ApiDocument
 {

@@ -3,15 +3,15 @@ using OvirtSpm.Api.Web;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Where the API is asked, and who may ask there.</summary>
-/// <param name="callers">Without it, whoever reaches the node may do everything.</param>
-/// <param name="names">What this node is called on the network, besides its addresses.</param>
-/// <param name="members">The hosts of the pool, which speak TLS with this one; null where they show no keys.</param>
-/// <param name="forwarder">Without it whoever asks for something that another host does is sent there.</param>
-/// <param name="audit">Takes a line for each change and refusal.</param>
+/// <summary>The API server's additional sockets, and its authentication, forwarding and audit services.</summary>
+/// <param name="callers">Identifies callers. If null, every client that can connect has full access.</param>
+/// <param name="names">The host names under which this node may be addressed.</param>
+/// <param name="members">The pool's hosts and their keys; null disables TLS.</param>
+/// <param name="forwarder">Forwards requests that another host must serve. If null, the client is redirected.</param>
+/// <param name="audit">Receives a line for each change and each denied request.</param>
 /// <param name="auth">Authenticates remote users; null where they are not served.</param>
-/// <param name="others">For the page; without it this node shows only what it knows itself.</param>
-/// <param name="local">This host's own socket, bound and listening; stays the caller's.</param>
+/// <param name="others">Queries other hosts for the web UI. If null, the UI shows only this node's data.</param>
+/// <param name="local">The node's Unix socket, already listening. The caller retains ownership.</param>
 sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null,
     IForwarder? forwarder = null, IRemoteAuth? auth = null, Action<string>? audit = null, IOtherHosts? others = null)
 {

@@ -8,23 +8,30 @@ using Microsoft.Extensions.Hosting;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>HTTP <c>/v1</c> for peers and people, <c>/metrics</c>, <c>/healthz</c>. Verbs that change the pool are redirected to the leader.</summary>
+/// <summary>
+/// The HTTP server for <c>/v1</c>, <c>/metrics</c> and <c>/healthz</c>. Requests that change the pool are forwarded or redirected to the
+/// SPM.
+/// </summary>
 static class ApiServer
 {
-    /// <summary>Far above any request. Larger ones cost memory and time of a node that has leases to renew; pieces of a disk set a limit of their own.</summary>
+    /// <summary>
+    /// Far above any valid request. Larger bodies would take memory and time from a node that must renew leases. Disk uploads are exempt.
+    /// </summary>
     public const long LargestRequestBytes = 64 << 10;
 
-    /// <summary>Which host is meant, by name or host id, where it is not the one that is asked.</summary>
+    /// <summary>Directs a request to another host of the pool, by name or host id.</summary>
     public const string HostHeader = "Spm-Host";
 
-    /// <param name="listener">Bound and listening; stays the caller's. Null if a gateway has the port.</param>
-    /// <param name="life">What begins and ends with the API. Its end has no time limit: the framework's 30 s would cut a hand-over off.</param>
+    /// <param name="listener">The TCP socket, already listening; null if a gateway has the port. The caller retains ownership.</param>
+    /// <param name="life">
+    /// A service that starts and stops with the API. Its shutdown has no timeout, because the framework's 30 s could interrupt a handover.
+    /// </param>
     public static WebApplication Build(Socket? listener, INodeService node, IHostedService? life = null, ApiDoors? doors = null)
     {
         doors ??= new ApiDoors();
         var access = new Access(doors.Callers, doors.Members, doors.People);
-        // The other builders read appsettings.json where the node happens to be started, and watch every directory below: started in /, as
-        // services are, the whole machine's, mounts included (measured: 5 s before the first answer instead of 0.7).
+        // The other builders read appsettings.json from the working directory and watch every directory below it. For a service started in
+        // /, that includes all mounts (measured: 5 s to the first response instead of 0.7 s).
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
@@ -54,7 +61,7 @@ static class ApiServer
         builder.Services.Configure<JsonOptions>(options =>
         {
             options.SerializerOptions.DefaultIgnoreCondition = WireJson.Options.DefaultIgnoreCondition;
-            // Programs write the fields of an object in an order of their own: the one that says which kind it is may come last.
+            // Clients may write JSON fields in any order, so the type discriminator may come last.
             options.SerializerOptions.AllowOutOfOrderMetadataProperties = true;
             foreach (var converter in WireJson.Options.Converters)
             {
@@ -94,7 +101,7 @@ static class ApiServer
         return app;
     }
 
-    /// <summary>Somebody asks another host, through this one that knows him.</summary>
+    /// <summary>Forwards or redirects an authenticated user's request to the host named in <see cref="HostHeader"/>.</summary>
     static async Task ChooseHostAsync(INodeService node, HttpContext context, RequestDelegate next)
     {
         if (context.Request.Headers[HostHeader] is { Count: > 0 } meant && context.Connection.ClientCertificate is null && Access.CallerOf(context) is { Role: >= Role.Viewer }
@@ -151,7 +158,7 @@ static class ApiServer
     static string Wish(string host, HostWishesRequest request) => request.Maintenance is { } on
         ? $"host maintenance '{host}' {(on ? "on" : "off")}" : $"host prefer '{host}' {request.Preference}";
 
-    /// <summary>Only what was done is told.</summary>
+    /// <summary>Describes an operation for the audit log, and adds it to the event log if it succeeds.</summary>
     internal static async Task<T> Noted<T>(INodeService node, HttpRequest http, string what, Task<T> doing)
     {
         Audit.Describe(http.HttpContext, what);
@@ -160,7 +167,7 @@ static class ApiServer
         return done;
     }
 
-    /// <param name="answer">How the result is answered, when not with 200.</param>
+    /// <param name="answer">Builds the response from the result; null for a plain 200.</param>
     internal static async Task<IResult> AtLeaderAsync<T>(
         INodeService node, HttpRequest http, Func<Task<T>> act, Func<T, IResult>? answer = null, string? volumeActiveHere = null)
     {
@@ -174,7 +181,7 @@ static class ApiServer
         }
         catch (Refusal refusal) when (refusal.Code == RefusalCode.NotLeader)
         {
-            // Nothing was written: the role went to another host between the question and the answer. It answers instead.
+            // The role moved while the request was being served, and nothing was written. Pass the request to the new SPM.
             if (await node.RedirectToLeaderAsync() is not { } next)
             {
                 throw;
@@ -191,7 +198,7 @@ static class ApiServer
         }
     }
 
-    /// <summary>What is small is kept, so that it can be passed on when it has been read here.</summary>
+    /// <summary>Buffers the body, except for disk uploads, so that the request can still be forwarded after it has been parsed.</summary>
     static Task RememberAsync(IForwarder forwarder, HttpContext context, RequestDelegate next)
     {
         context.Features.Set(forwarder);
@@ -212,11 +219,13 @@ static class ApiServer
             ? passing : Results.Redirect(Asked(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
     }
 
-    /// <summary>Whoever asked under encryption goes on so. Hosts know by themselves how to ask one another.</summary>
+    /// <summary>Keeps an HTTPS client on HTTPS in a redirect. Hosts choose TLS themselves, regardless of the scheme.</summary>
     static string Asked(string url, HttpRequest http) => http.IsHttps && http.HttpContext.Connection.ClientCertificate is null && Uri.TryCreate(url, UriKind.Absolute, out var there)
         ? new UriBuilder(there) { Scheme = Uri.UriSchemeHttps }.Uri.ToString() : url;
 
-    /// <summary>People are known on the host that they ask; hosts are known everywhere, and go there themselves.</summary>
+    /// <summary>
+    /// Only users' requests are forwarded, since a user may be known on this host alone. Hosts are known everywhere and follow redirects.
+    /// </summary>
     static Forwarded? ForwarderOf(string url, HttpRequest http) =>
         http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null
         && Access.CallerOf(http.HttpContext) is { } caller

@@ -4,16 +4,23 @@ using Microsoft.AspNetCore.Routing;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>A line of JSON for every change that somebody asked of this node, and for every request that it refused him.</summary>
-/// <remarks>Written by the node that did it. What hosts ask for themselves is none of it, nor is each piece of a disk.</remarks>
-/// <param name="write">Takes one line.</param>
-/// <param name="history">The pool's; told of refusals now and then, so that a stranger cannot fill it. Changes are in it already (<see cref="Operators"/>).</param>
+/// <summary>Writes a JSON line for every change that a user requests from this node, and for every request that is denied.</summary>
+/// <remarks>
+/// The node that executes a request logs it. Requests between hosts and individual writes of disk data are not logged as changes.
+/// </remarks>
+/// <param name="write">Writes one line to the log.</param>
+/// <param name="history">
+/// The event log. It gets at most one denial per hour, so that an attacker cannot fill it. <see cref="Operators"/> records the changes
+/// there.
+/// </param>
 sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clock)
 {
-    /// <summary>Of refusals a second. Whoever knocks all the time must not fill the disk.</summary>
+    /// <summary>The maximum number of denials logged per second, so that a flood of requests cannot fill the disk.</summary>
     const int MostRefusals = 10;
 
-    /// <summary>What nodes tell each other; those of older versions are not known by a key.</summary>
+    /// <summary>
+    /// Routes for notices between nodes. They are excluded by path, because earlier releases have no key that identifies them as hosts.
+    /// </summary>
     static readonly string[] amongHosts = ["/v1/handover/notice", "/v1/events"];
 
     static readonly TimeSpan Second = TimeSpan.FromSeconds(1), HistoryPace = TimeSpan.FromHours(1);
@@ -46,16 +53,16 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
         }
     }
 
-    /// <summary>What a request is about, as far as it could be read.</summary>
+    /// <summary>Sets the operation and the request id for the request's audit line.</summary>
     public static void Describe(HttpContext context, string? what, string? request = null) => context.Features.Set(new Subject(what, request));
 
-    /// <summary>Why it is refused.</summary>
+    /// <summary>Marks the request as denied, with the reason.</summary>
     public static void Refuse(HttpContext context, string why) => context.Features.Set(new Reason(why));
 
-    /// <summary>Another host does it, and writes the line.</summary>
+    /// <summary>Suppresses the audit line, for example because another host executes and logs the request.</summary>
     public static void Leave(HttpContext context) => context.Features.Set(new Elsewhere());
 
-    /// <remarks>The owner of a closed connection cannot be found: that is a client which gave up waiting.</remarks>
+    /// <remarks>An aborted GET is not a denial if its caller is unknown: the user of a closed connection cannot be looked up.</remarks>
     static bool IsRefused(HttpContext context) => !IsSuppressed(context) && !IsAbandonedRead(context) && IsDenied(context);
 
     static bool IsChange(HttpContext context) =>
@@ -122,7 +129,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
             context.Response.StatusCode, Redact(context.Features.Get<Reason>()?.Why), Id: context.TraceIdentifier);
     }
 
-    /// <remarks>Whatever stands in it, it stays one line and shows what it is: all that is not ASCII is escaped.</remarks>
+    /// <remarks>Non-ASCII characters are escaped, so that no input can break the line or disguise its content.</remarks>
     void Write(AuditLine line) => write(string.Concat(JsonSerializer.Serialize(line, WireJson.Options).Select(c => c <= '~' ? $"{c}" : $"\\u{(int)c:x4}")));
 
     sealed record Subject(string? What, string? Request);
@@ -134,9 +141,9 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
 
 /// <param name="Audit"><c>change</c> or <c>refused</c>.</param>
 /// <param name="Over"><c>socket</c>, <c>http</c> or <c>https</c>.</param>
-/// <param name="What">As the command line would say it.</param>
-/// <param name="Request">R24: its id.</param>
-/// <param name="More">Refusals before this one that were too many to be written.</param>
+/// <param name="What">The operation, written as the equivalent command.</param>
+/// <param name="Request">R24: the request id.</param>
+/// <param name="More">The number of denials that the rate limit suppressed before this one.</param>
 /// <param name="Id">The id of the HTTP request in debug lines and defects.</param>
 sealed record AuditLine(
     string Audit, DateTimeOffset Time, string? Who, string? Role, string Over, string? From, string Verb, string? What, string? Request,

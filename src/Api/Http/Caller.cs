@@ -1,19 +1,19 @@
 namespace OvirtSpm.Api.Http;
 
-/// <param name="Who">For people: "root", "user 1000", "host id 3".</param>
-/// <param name="HasToken">He is known by that: other nodes, on whichever machine, do not know him by his user.</param>
-/// <param name="From">The address from which he asked another host; null where he asks this one.</param>
+/// <param name="Who">A display name: "root", "user 1000", "host id 3".</param>
+/// <param name="HasToken">The caller authenticated with a token, so no node can be expected to recognize it as a local user.</param>
+/// <param name="From">The client's address if the request was forwarded; null for a direct request.</param>
 sealed record Caller(Role Role, string Who, bool HasToken = false, string? From = null)
 {
-    /// <summary>Whoever reaches a node that asks nobody who he is.</summary>
+    /// <summary>The caller on a node that does not authenticate its clients.</summary>
     public static readonly Caller Anybody = new(Role.Admin, "anybody");
 
     public bool IsAnybody => ReferenceEquals(this, Anybody);
 
-    /// <summary>How a host of the pool says for whom it asks, and from where.</summary>
+    /// <summary>Encodes the caller and its address for a forwarded request.</summary>
     public string ToHeader(string? from) => $"{Role} {Uri.EscapeDataString(Who)} {(HasToken ? "token" : "user")} {from}".TrimEnd();
 
-    /// <returns>Null for what is none.</returns>
+    /// <returns>Null if the header is malformed or has an unknown role.</returns>
     public static Caller? Of(string header) =>
         header.Split(' ') is [var role, { Length: > 0 } who, var kind, .. var from] && Enum.TryParse<Role>(role, out var known) && Enum.IsDefined(known)
             ? new Caller(known, Uri.UnescapeDataString(who), kind == "token", from.FirstOrDefault()) : null;

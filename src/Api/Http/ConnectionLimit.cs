@@ -4,9 +4,12 @@ using Microsoft.AspNetCore.Connections;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Bounds the connections to the node's port, which need no role: guests' disks and the LUN need file descriptors, too.</summary>
-/// <param name="most">In total. One address gets half of it, so that it cannot keep the other hosts out.</param>
-/// <param name="warn">Told when connections begin to be refused.</param>
+/// <summary>
+/// Limits the connections to the node's port, so that unauthenticated clients cannot use up the file descriptors that guests' disks and the
+/// LUN need.
+/// </summary>
+/// <param name="most">The total limit. One address gets at most half, so that it cannot lock out the other hosts.</param>
+/// <param name="warn">Called when the server starts refusing connections.</param>
 sealed class ConnectionLimit(int most, Action<string>? warn)
 {
     const int Most = 16384;

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>The answer to somebody who may not ask.</summary>
+/// <summary>Writes the response to a request that is denied access.</summary>
 static class Denial
 {
     public static Task WriteAsync(HttpContext context, int status, string why)

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary><c>/v1/guest-tasks</c>: answered by the node that watches the guest, whoever is SPM.</summary>
+/// <summary><c>/v1/guest-tasks</c>: served by the node that watches the guest, which need not be the SPM.</summary>
 static class GuestTaskRoutes
 {
     public static void Map(WebApplication app, INodeService node)
@@ -13,7 +13,7 @@ static class GuestTaskRoutes
         app.MapGet("/v1/guest-tasks", Role.Viewer, () => node.GuestTasks?.List() ?? []);
         app.MapPost("/v1/guest-tasks", Role.Operator, (GuestWork work, HttpRequest http) =>
         {
-            // The node asks the other pool as root; QEMU sends the guest's memory to an address.
+            // These need an admin: a move accesses the other pool as root, and a migration sends the guest's memory to a given address.
             Access.Require(http.HttpContext, work is GuestWork.Move or GuestWork.Migrate { Via: not null } ? Role.Admin : Role.Operator, work);
             return ApiServer.Noted(node, http, $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs", Tasks().BeginAsync(work));
         });

@@ -3,7 +3,7 @@ namespace OvirtSpm.Api.Http;
 /// <summary>The disks that managers use on one host.</summary>
 interface IAttachments
 {
-    /// <param name="disk">As for a volume, or the UUID of its image.</param>
+    /// <param name="disk">A volume's UUID, UUID prefix or alias, or the UUID of its image.</param>
     Task<AttachmentReply> AttachAsync(string disk, AttachRequest request);
 
     Task<AttachmentReply> GetAsync(string disk);

@@ -5,6 +5,6 @@ namespace OvirtSpm.Api.Http;
 /// <summary>Finds out who is at the other end of a connection.</summary>
 interface ICallers
 {
-    /// <returns>Null when it cannot be seen at the moment.</returns>
+    /// <returns>Null if the peer cannot currently be identified.</returns>
     ValueTask<Caller?> FindAsync(Socket connection);
 }

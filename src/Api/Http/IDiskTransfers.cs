@@ -1,18 +1,18 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Disks that are sent to the SPM, or read from it, over HTTP.</summary>
-/// <exception cref="Refusal">What failed, why, and what to do.</exception>
+/// <summary>Disk uploads to and downloads from the SPM over HTTP.</summary>
+/// <exception cref="Refusal">The request was rejected or has failed.</exception>
 interface IDiskTransfers
 {
-    /// <summary>Answers when pieces are taken.</summary>
+    /// <summary>Returns when the upload is ready to accept data.</summary>
     Task<TransferReply> BeginUploadAsync(UploadRequest request);
 
-    /// <summary>Answers when pieces can be read.</summary>
+    /// <summary>Returns when the download is ready to be read.</summary>
     /// <param name="request">R24: the id of this request; null for none.</param>
-    /// <param name="since">A former state of the same disk that whoever reads has already; null: none.</param>
+    /// <param name="since">An earlier state of the same disk that the client already has; null for a full download.</param>
     Task<TransferReply> BeginDownloadAsync(string reference, string? request, string? since = null);
 
-    /// <summary>Answers when it is held and can be read, or when there is no such volume.</summary>
+    /// <summary>Returns when the volume is locked and readable, or is found not to exist.</summary>
     Task<DepartureReply> BeginDepartureAsync(DepartureRequest request);
 
     TransferReply Get(string transfer);
@@ -23,7 +23,9 @@ interface IDiskTransfers
 
     Departure Departure(string transfer);
 
-    /// <summary>An upload: everything has come, and the volume is to be seen. A download: nothing more is read. A departure: it is whole
-    /// elsewhere; answered when it is removed here.</summary>
+    /// <summary>
+    /// Completes a transfer. An upload's volume becomes visible, and a download is closed. For a departure, the caller confirms that its
+    /// copy is complete, and a move's source volume is removed before the call returns.
+    /// </summary>
     Task<VolumeReply> FinishAsync(string transfer);
 }

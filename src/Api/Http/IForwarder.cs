@@ -2,17 +2,19 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Passes requests on to the host that has to answer them, for people who are known on this one only.</summary>
+/// <summary>Forwards requests to the host that must serve them, for users that only this host can authenticate.</summary>
 interface IForwarder
 {
     /// <param name="url">The other host's API.</param>
-    /// <param name="caller">Whoever asks here.</param>
-    /// <returns>False where he can, or has to, ask that host himself.</returns>
+    /// <param name="caller">The user, as authenticated by this node.</param>
+    /// <returns>False if the client can or must contact that host itself.</returns>
     bool Takes(string url, Caller caller, bool followsRedirects = true);
 
-    /// <summary>Waits a moment for a host that has just joined: its key is on the LUN about a second after its address.</summary>
+    /// <summary>
+    /// Waits briefly for the key of a host that has just joined. A host publishes its key about a second after its address.
+    /// </summary>
     Task LookForAsync(string url, Caller caller);
 
-    /// <param name="caller">Whoever asks here.</param>
+    /// <param name="caller">The user, as authenticated by this node.</param>
     Task ForwardAsync(HttpContext context, string url, Caller caller);
 }

@@ -1,22 +1,22 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Work on the running guests of one node.</summary>
+/// <summary>The tasks on the running guests of one node.</summary>
 interface IGuestTasks
 {
-    /// <summary>Or joins the task that does the same already.</summary>
+    /// <summary>Starts a task, or returns the one that is already doing the same work.</summary>
     Task<TaskReply> BeginAsync(GuestWork asked);
 
     IReadOnlyList<TaskReply> List();
 
-    /// <param name="wait">How long to wait for its end before answering.</param>
+    /// <param name="wait">How long to wait for the task to finish before returning its state.</param>
     Task<TaskReply> GetAsync(string task, TimeSpan wait);
 
     TaskReply Cancel(string task);
 
-    /// <summary>Of a backup that was read to its end.</summary>
+    /// <summary>Completes a backup after the client has read all of it.</summary>
     TaskReply Finish(string task);
 
-    /// <summary>Activates a disk for a guest that is about to come from another host.</summary>
+    /// <summary>Activates a disk for a guest that is about to migrate to this host.</summary>
     Task<ActivateVolumeReply> PrepareMigrationAsync(string reference);
 
     Task<PeerReply> AnswerAsync(PeerStep step);

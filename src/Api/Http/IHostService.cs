@@ -1,25 +1,25 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Verbs about hosts: who should be SPM, who should not, who is dead.</summary>
-/// <exception cref="Refusal">What failed, why, and what to do.</exception>
+/// <summary>Host operations: handover, SPM preference, maintenance, key rotation and confirming a host dead.</summary>
+/// <exception cref="Refusal">The request was rejected or has failed.</exception>
 interface IHostService
 {
-    /// <summary>A peer tells of a hand-over.</summary>
+    /// <summary>Handles a peer's handover notice.</summary>
     Task<HandOverNoticeReply> HearAsync(HandOverNotice notice);
 
-    /// <summary>Asked of the SPM: step down, and say who is next.</summary>
+    /// <summary>On the SPM: hands the role over, and returns the successor.</summary>
     Task<HandOverReply> HandOverAsync(HandOverRequest request);
 
-    /// <summary>The address of the node that has to be asked about a host; null when it is this one.</summary>
+    /// <summary>Returns the address of a host's node; null if it is this node.</summary>
     /// <param name="host">Host id or name.</param>
     Task<string?> RedirectToHostAsync(string host);
 
-    /// <summary>Asked of the host itself.</summary>
+    /// <summary>Sets this host's SPM preference and maintenance state.</summary>
     Task<HostWishesReply> WishAsync(HostWishesRequest request);
 
-    /// <summary>Asked of the host itself: it shows the others a new key.</summary>
+    /// <summary>Replaces the key with which this host authenticates to the others.</summary>
     Task<RekeyReply> RekeyAsync();
 
-    /// <summary>Asked of the SPM: a machine is dead, and what it had active is free again (R11).</summary>
+    /// <summary>On the SPM: releases the volumes that were active on a dead host (R11).</summary>
     Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request);
 }

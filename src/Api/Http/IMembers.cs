@@ -2,10 +2,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>The hosts of the pool, by the keys that stand on its LUN.</summary>
+/// <summary>Authenticates the pool's hosts by the key fingerprints that they publish on the storage.</summary>
 interface IMembers
 {
-    /// <summary>What this host shows.</summary>
+    /// <summary>The certificate that this host presents to the others.</summary>
     X509Certificate2 Certificate { get; }
 
     /// <returns>Its host id; null when no host of the pool has this key.</returns>
@@ -16,17 +16,17 @@ interface IMembers
 
     /// <summary>False while this host has no host id, or its record for that generation is not written yet.</summary>
     bool IsAnnounced { get; }
-    /// <summary>The host whose API is at an address shows this.</summary>
+    /// <summary>True if the certificate belongs to the host that advertises this address.</summary>
     bool IsAt(string host, int port, X509Certificate2 shown);
 
-    /// <summary>The host whose API is at an address speaks TLS, as far as is known; nothing else is believed there.</summary>
+    /// <summary>True if the host at this address is known to use TLS. Plain HTTP must then not be used with it.</summary>
     bool SpeaksTls(string host, int port);
 
-    /// <summary>Told of somebody who is not believed.</summary>
-    /// <param name="at">His address.</param>
-    /// <param name="answers">He answers where a host of the pool should; otherwise he asks.</param>
+    /// <summary>Reports a peer that failed authentication.</summary>
+    /// <param name="at">The peer's address.</param>
+    /// <param name="answers">True if the peer is a server at a host's address; false if it is a client.</param>
     void Refuse(string at, bool answers);
 
-    /// <summary>Reads the LUN for a host that is not known yet.</summary>
+    /// <summary>Rereads the storage if the host at this address is not known yet.</summary>
     Task LookForAsync(string host, int port);
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>What a node answers for itself, beside requests to its pool.</summary>
+/// <summary>The operations of the node itself, in addition to pool requests.</summary>
 interface INodeService : IStoragePool
 {
     IHostService Hosts { get; }
@@ -20,10 +20,10 @@ interface INodeService : IStoragePool
 
     IDiskTransfers Transfers { get; }
 
-    /// <summary>Told what people change.</summary>
+    /// <summary>The event log, which records the changes that users request.</summary>
     IPoolHistory History { get; }
 
-    /// <summary>Another host tells what happened there.</summary>
+    /// <summary>Accepts another host's events for the event log.</summary>
     EventNoticeReply Take(EventNotice notice);
 
     StatusReply Status();
@@ -38,21 +38,21 @@ interface INodeService : IStoragePool
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false);
 
-    /// <param name="force">Also when a guest has it open.</param>
+    /// <param name="force">Deactivate the volume even if a guest has it open.</param>
     Task<VolumeReply> DeactivateAsync(string reference, bool force = false);
 
     Task<GuestReply> WatchGuestAsync(WatchGuestRequest request);
 
     IReadOnlyList<GuestReply> Guests();
 
-    /// <returns>Whom it watches still.</returns>
+    /// <returns>The guests that the node still watches.</returns>
     Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name);
 
-    /// <summary>Prometheus text.</summary>
+    /// <summary>Returns the metrics in the Prometheus text format.</summary>
     string Metrics();
 
-    /// <summary>Null when this node answers: it is the SPM with a deadline that holds. Otherwise the leader's URL.</summary>
-    /// <param name="volumeActiveHere">A volume that, when it is active on this node, is also answered here.</param>
+    /// <summary>Returns the SPM's URL, or null if this node is the SPM and its deadline has not passed.</summary>
+    /// <param name="volumeActiveHere">If this volume is active on this node, the result is also null: the request is served here.</param>
     /// <exception cref="Refusal">There is no leader at the moment.</exception>
     Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null);
 }

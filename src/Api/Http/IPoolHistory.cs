@@ -1,13 +1,13 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Told what happens to the pool. Nothing is recovered from it.</summary>
+/// <summary>The pool's event log. It is informational; recovery never depends on it.</summary>
 interface IPoolHistory
 {
-    /// <summary>Returns at once and never throws, whatever storage and network do.</summary>
+    /// <summary>Records an event. Never blocks or throws, even if the storage or the network fails.</summary>
     void Note(PoolEvent happened);
 }
 
-/// <summary>Where nobody keeps one.</summary>
+/// <summary>Discards all events.</summary>
 sealed class NoHistory : IPoolHistory
 {
     public static readonly NoHistory Instance = new();

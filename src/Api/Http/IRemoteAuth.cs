@@ -2,22 +2,24 @@ using System.Net.Security;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>People and programs on other machines: what this host shows them, and what they show it.</summary>
+/// <summary>The server certificates and the token validation for remote clients.</summary>
 interface IRemoteAuth
 {
-    /// <summary>For browsers and other programs: the administrator's own certificate, or what the pool's authority signed. Null as long as there is neither.</summary>
+    /// <summary>
+    /// The certificate for browsers and generic clients: the administrator's own, or one signed by the pool's CA. Null until either exists.
+    /// </summary>
     SslStreamCertificateContext? Shown { get; }
 
-    /// <summary>For whoever knows the authority: signed by it. Null as long as this host does not have its key.</summary>
+    /// <summary>The certificate signed by the pool's CA, for clients that pin the CA. Null until this host has the CA key.</summary>
     SslStreamCertificateContext? Signed { get; }
 
-    /// <summary>The authority's key, for hosts of the pool; null where it is not known.</summary>
+    /// <summary>The CA's private key, for other hosts of the pool; null if this host does not have it.</summary>
     string? Key { get; }
 
-    /// <returns>Null when the token is none of this pool, or not any more.</returns>
+    /// <returns>Null if the token is not valid for this pool, has expired or was revoked.</returns>
     ValueTask<Caller?> FindAsync(AccessToken token);
 
-    /// <summary>Asked of the SPM: a new authority, for the case that somebody may have the key.</summary>
-    /// <exception cref="Refusal">It was not made.</exception>
+    /// <summary>On the SPM: replaces the CA, for use when its key may be compromised.</summary>
+    /// <exception cref="Refusal">The CA was not replaced.</exception>
     Task<AuthorityReply> RenewAsync();
 }

@@ -1,21 +1,21 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Long work of the SPM: begun, looked at, cancelled.</summary>
-/// <exception cref="Refusal">What failed, why, and what to do.</exception>
+/// <summary>Starts, queries and cancels the SPM's long-running tasks.</summary>
+/// <exception cref="Refusal">The request was rejected or has failed.</exception>
 interface ITaskService
 {
     TaskReply Begin(ITaskRequest request);
 
-    /// <summary>The answer to the request that began it.</summary>
+    /// <summary>Waits for a task, and returns the reply to the request that started it.</summary>
     Task<TReply> EndOfAsync<TReply>(TaskReply begun);
 
-    /// <summary>What runs, and what ended last.</summary>
+    /// <summary>Lists the running and the recently finished tasks.</summary>
     IReadOnlyList<TaskReply> List();
 
-    /// <summary>One of this SPM's, or what the journal says became of a former SPM's.</summary>
-    /// <param name="wait">Answer at the latest after this time, earlier when it has ended.</param>
+    /// <summary>Returns a task of this SPM, or the outcome of a former SPM's task from the journal.</summary>
+    /// <param name="wait">How long to wait for the task to finish before returning its state.</param>
     Task<TaskReply> GetAsync(string task, TimeSpan wait);
 
-    /// <summary>Asks one to end without a result. One that has ended stays as it is.</summary>
+    /// <summary>Requests the cancellation of a task. A finished task is not affected.</summary>
     TaskReply Cancel(string task);
 }

@@ -3,11 +3,11 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Volumes that go to another domain: the SPM there, which was asked for its arrival, asks <c>/v1/departures</c> here.</summary>
-/// <remarks>A departure is a transfer: it is looked at, finished and given up as any other.</remarks>
+/// <summary>The source side of a move between domains. The destination's SPM calls <c>/v1/departures</c> here.</summary>
+/// <remarks>A departure is a transfer, and is queried, finished and cancelled like any other.</remarks>
 static class MoveRoutes
 {
-    /// <summary>The largest there is: what is read goes past every cache.</summary>
+    /// <summary>Reads use direct I/O, so ranges must be aligned to the largest supported sector size.</summary>
     const int SectorBytes = 4096;
 
     public static void Map(WebApplication app, INodeService node)

@@ -2,8 +2,8 @@ using OvirtSpm.Api.Web;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>What a node has for its page.</summary>
-/// <param name="others">Null where no other host is asked.</param>
+/// <summary>Supplies a node's data to its web UI.</summary>
+/// <param name="others">Null if other hosts are not queried.</param>
 sealed class NodeSight(INodeService node, IOtherHosts? others) : IPoolSight
 {
     const int LastEvents = 15;
@@ -27,7 +27,7 @@ sealed class NodeSight(INodeService node, IOtherHosts? others) : IPoolSight
             return null;
         }
         var look = await others.AskAsync(host.Url!);
-        // Nodes without --listen all tell the same address.
+        // Nodes without --listen all advertise the same address.
         return look.Status.HostId == host.HostId ? look : throw Refusal.Unavailable(
             $"at {host.Url}, '{look.Status.Name}' responds instead.");
     }

@@ -3,10 +3,10 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Changes that people and their programs ask for, as the pool's history tells them.</summary>
+/// <summary>Records the changes that users request in the event log.</summary>
 static class Operators
 {
-    /// <param name="what">Verb and object; null for what no person asked for.</param>
+    /// <param name="what">The command and its object; null records nothing.</param>
     public static void Note(IPoolHistory history, HttpRequest http, string? what, string? volume = null)
     {
         if (what is not null)
@@ -15,27 +15,27 @@ static class Operators
         }
     }
 
-    /// <returns>His address where that is all that is known.</returns>
+    /// <returns>The caller's name, or only its address if it is anonymous.</returns>
     public static string? WhoAsks(HttpContext context) => Access.CallerOf(context) is { IsAnybody: false } caller
         ? caller.HasToken ? $"{caller.Who} at {AddressOf(context)}" : caller.Who : AddressOf(context);
 
-    /// <returns>Null on the node's own socket.</returns>
+    /// <returns>Null for a client on the node's Unix socket.</returns>
     public static string? AddressOf(HttpContext context) => Access.CallerOf(context)?.From ?? OwnAddressOf(context);
 
     static string? OwnAddressOf(HttpContext context) => context.Connection.RemoteIpAddress is { } from ? $"{(from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from)}" : null;
 
-    /// <summary>For the audit, whatever comes of it.</summary>
+    /// <summary>Describes a request for the audit log before it runs, so that failures are described too.</summary>
     public static void Announce(HttpRequest http, IPoolRequest request)
     {
         if (request is ExtendVolumeRequest { HostId: not null })
         {
-            // A host's own, also of one that has no key.
+            // A host's own extend is not audited, even if that host has no key.
             Audit.Leave(http.HttpContext);
         }
         Audit.Describe(http.HttpContext, Describe(request), (request as ITaskRequest)?.Request);
     }
 
-    /// <param name="reply">Knows which volume it was, where a few letters of its uuid were typed; null while the work has only begun.</param>
+    /// <param name="reply">Supplies the full UUID if the user gave only a prefix; null for a task that has only started.</param>
     public static void Note(IPoolHistory history, HttpRequest http, IPoolRequest request, object? reply = null)
     {
         var (volume, alias) = reply switch
@@ -45,11 +45,11 @@ static class Operators
             ExtendVolumeReply grown => (grown.Volume, null),
             _ => (VolumeOf(request), null),
         };
-        // A drain takes a request per batch; the last one stands for all.
+        // A drain sends one request per batch. Log only the last.
         Note(history, http, reply is DrainDeviceReply { MovedBytes: > 0 } ? null : Describe(request, alias), volume);
     }
 
-    /// <param name="alias">Of its volume, if known.</param>
+    /// <param name="alias">The volume's alias, if known.</param>
     static string? Describe(IPoolRequest request, string? alias = null) => request switch
     {
         CreateVolumeRequest asked => $"volume create {Name(asked.Alias ?? asked.Volume)}",

@@ -2,13 +2,15 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>A person's token in his browser, where no script can read it.</summary>
+/// <summary>Stores a user's token in an HttpOnly cookie, which scripts cannot read.</summary>
 static class PageCookie
 {
-    /// <summary>With this prefix browsers take it only from the node itself, and only where nobody else can read it.</summary>
+    /// <summary>
+    /// With the <c>__Host-</c> prefix, browsers accept the cookie only from this host, and only over a secure connection.
+    /// </summary>
     const string Name = "__Host-spm";
 
-    /// <summary>Whoever is woken at night has no token at hand.</summary>
+    /// <summary>The cookie is long-lived, because an operator who is paged at night may not have a token at hand.</summary>
     static readonly TimeSpan Lasts = TimeSpan.FromDays(90);
 
     public static string? TokenOf(HttpRequest request) => request.Cookies[Name];

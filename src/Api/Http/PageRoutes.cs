@@ -5,7 +5,7 @@ using OvirtSpm.Api.Web;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>The page at <c>/</c>, what it shows, and who has it open.</summary>
+/// <summary>The routes of the web UI: its files, its live data and the login session.</summary>
 static class PageRoutes
 {
     public static void Map(WebApplication app, INodeService node, ApiDoors doors)
@@ -17,14 +17,14 @@ static class PageRoutes
         MapFilesAndSession(app);
     }
 
-    /// <summary>The part that needs no node.</summary>
+    /// <summary>Maps the routes that do not need a node.</summary>
     public static void MapFilesAndSession(WebApplication app)
     {
-        // Of no use to programs: they have the rest of the API.
+        // Only the web UI uses these routes, so omit them from the OpenAPI document.
         var page = app.MapGroup("").ExcludeFromDescription();
         page.MapGet("/", Role.None, (HttpContext http) => PageFiles.SendAsync(http, PageFiles.Start));
         page.MapGet("/page/{file}", Role.None, (HttpContext http, string file) => PageFiles.SendAsync(http, file));
-        // The token comes as in every request, and was checked when this is reached.
+        // The access middleware has already validated the token.
         page.MapPost("/v1/session", Role.Viewer, (HttpContext http) =>
         {
             if (Access.TokenOf(http.Request) is { } token)
@@ -43,7 +43,7 @@ static class PageRoutes
     static string Introduce(HttpContext http)
     {
         var (caller, gateway) = (Access.CallerOf(http), Access.IsFromGateway(http));
-        // A gateway keeps the cookie to itself.
+        // A gateway does not forward the cookie.
         var token = gateway ? caller?.HasToken : PageCookie.TokenOf(http.Request) is not null;
         var you = new { caller?.Who, Role = caller?.Role.ToString().ToLowerInvariant(), token, Gateway = gateway ? true : (bool?)null };
         return JsonSerializer.Serialize(new object[] { new object[] { "you", "", you } }, WireJson.Options);

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace OvirtSpm.Api.Http;
 
 /// <summary>The route of one pool request: the server maps it, and the client derives its call from it.</summary>
-/// <param name="Path">Below <c>/v1</c>.</param>
+/// <param name="Path">The path relative to <c>/v1</c>.</param>
 /// <param name="Bind">Builds the request on the server. A parameter of the request's type is the body. The client fills each other
 /// parameter, in the path or the query, from the request's property of the same name.</param>
 sealed record PoolRoute(HttpMethod Method, string Path, Role Least, Delegate Bind)

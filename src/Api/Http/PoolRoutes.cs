@@ -9,7 +9,10 @@ static class PoolRoutes
 {
     const int MostReading = 2;
 
-    /// <summary>The largest disk over a slow network. What operators allow another pool ends with it, whatever becomes of them.</summary>
+    /// <summary>
+    /// Enough to move the largest disk over a slow network. An operator's grant to another pool must expire within this time, because it
+    /// outlives the operator's own access.
+    /// </summary>
     public static readonly TimeSpan LongestMove = TimeSpan.FromDays(7);
 
     static readonly PoolRoute[] routes =
@@ -62,7 +65,7 @@ static class PoolRoutes
         new(Post, "/devices/drain", Role.Admin, (DrainDeviceRequest request) => request),
         new(Post, "/devices/remove", Role.Admin, (RemoveDeviceRequest request) => request),
         new(Post, "/devices/view", Role.Member, (DeviceViewRequest request) => request),
-        // Whoever may activate a volume can have a silent host fenced; overriding that rule requires an admin.
+        // An operator can already get a silent host fenced by activating its volume. Fencing any other host requires an admin.
         new(Post, "/hosts/{host}/fence", Role.Operator, (string host, FenceHostRequest request, HttpContext http) =>
             Access.Require(http, request.Force ? Role.Admin : Role.Operator, request with { Host = host })),
         new(Delete, "/hosts/{host}", Role.Admin, (string host) => new ForgetHostRequest(host)),
@@ -83,7 +86,8 @@ static class PoolRoutes
 
     public static void Map(WebApplication app, INodeService node)
     {
-        // Megabytes each, beside the leases. The others wait: other requests are not limited, since one may last as long as its copy of a disk.
+        // Limit the requests that read megabytes and compete with lease I/O. Other requests are not limited, because they may last as long
+        // as a disk copy.
         var reading = new SemaphoreSlim(MostReading);
         var pool = app.MapGroup("/v1");
         foreach (var route in routes)
@@ -100,13 +104,13 @@ static class PoolRoutes
 
     public static string Volume(string reference) => "v1/volumes/" + Uri.EscapeDataString(reference);
 
-    /// <summary>Without a token the SPM would ask as itself, and may be root there.</summary>
+    /// <summary>A move without a token requires an admin: the SPM would access the source as itself, possibly as root.</summary>
     static T Checked<T>(T request, HttpContext http) where T : ArrivalRequest =>
         request.Token is null ? Access.Require(http, Role.Admin, request)
         : AccessToken.Parse(request.Token) is not null ? request : throw Refusal.Invalid(
             "'token' is not a token of the source pool. Omit it, or pass one as printed by 'spm access add'.");
 
-    /// <summary>What somebody has to be who gives a role or takes it back.</summary>
+    /// <summary>The role that is required to grant or revoke the given role.</summary>
     static Role LeastFor(string? given) => "mover".Equals(given, StringComparison.OrdinalIgnoreCase) ? Role.Operator : Role.Admin;
 
     static async Task<IResult> AnswerAsync(INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading)
@@ -125,7 +129,7 @@ static class PoolRoutes
                 return begun;
             });
         }
-        // A person who asks for space is answered where the volume is active: its guest gets it at once.
+        // A user's extend is served here if the volume is active on this node, so that its guest gets the space immediately.
         var activeHere = request is ExtendVolumeRequest { HostId: null } extend ? extend.Volume : null;
         return await ApiServer.AtLeaderAsync(node, http, async () =>
         {

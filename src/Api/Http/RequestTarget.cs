@@ -5,15 +5,15 @@ namespace OvirtSpm.Api.Http;
 
 /// <summary>Path and query as they were sent.</summary>
 /// <remarks>
-/// The framework's own <c>Request.Path</c> is decoded, and what looks encoded in it is not encoded again: a request for the volume <c>vm%201</c> that is sent on
-/// with it means <c>vm 1</c>.
+/// <c>Request.Path</c> is decoded, and sequences that look like escapes are not encoded again. Forwarding it would turn a request for the
+/// volume <c>vm%201</c> into one for <c>vm 1</c>.
 /// </remarks>
 static class RequestTarget
 {
     public static string Of(HttpRequest request) => request.HttpContext.Features.Get<IHttpRequestFeature>()?.RawTarget switch
     {
         ['/', ..] and var sent => sent,
-        // As a proxy is asked.
+        // The absolute form, which clients send to proxies.
         { } whole when Uri.TryCreate(whole, UriKind.Absolute, out var address) => address.PathAndQuery,
         _ => request.Path.ToUriComponent() + request.QueryString,
     };

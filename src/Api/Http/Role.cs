@@ -1,26 +1,26 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>What somebody may do. Each role may do what those before it may.</summary>
+/// <summary>A caller's permissions. Each role includes those before it.</summary>
 enum Role
 {
-    /// <summary>Whether the node lives.</summary>
+    /// <summary>May use only the public routes, such as the health check.</summary>
     None,
 
-    /// <summary>Its metrics; also whoever asks on the node's own machine.</summary>
+    /// <summary>May read the metrics. Every local user has this role.</summary>
     Metrics,
 
-    /// <summary>What is only told: status, hosts, volumes, guests, tasks.</summary>
+    /// <summary>May read the status, hosts, volumes, guests and tasks.</summary>
     Viewer,
 
-    /// <summary>Another pool to which volumes go: it reads and removes them.</summary>
+    /// <summary>The destination pool of a move: may read and remove volumes.</summary>
     Mover,
 
-    /// <summary>Volumes, guests and transfers, and so the content of every disk.</summary>
+    /// <summary>May manage volumes, guests and transfers, and can therefore access the data of every disk.</summary>
     Operator,
 
-    /// <summary>What hosts of the pool ask each other.</summary>
+    /// <summary>May send the requests that the pool's hosts send to each other.</summary>
     Member,
 
-    /// <summary>Hosts, devices, rules, and what cannot be undone.</summary>
+    /// <summary>May manage hosts, devices and rules, and run irreversible operations.</summary>
     Admin,
 }

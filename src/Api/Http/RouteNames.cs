@@ -5,8 +5,10 @@ using Microsoft.AspNetCore.Routing.Patterns;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Names in a path, a volume's alias for one, may have a slash in them.</summary>
-/// <remarks>Kestrel decodes a path but leaves <c>%2F</c>, and makes <c>%2F</c> of <c>%252F</c>, too: only the target as it was sent tells them apart.</remarks>
+/// <summary>Decodes route parameters that contain a slash, such as a volume's alias.</summary>
+/// <remarks>
+/// Kestrel leaves <c>%2F</c> in a path, but also decodes <c>%252F</c> to <c>%2F</c>. Only the raw target distinguishes them.
+/// </remarks>
 static class RouteNames
 {
     const string Slash = "%2F";

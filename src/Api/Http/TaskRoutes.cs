@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary><c>/v1/tasks</c>, and what begins one: long work whose caller says <c>Prefer: respond-async</c> (RFC 7240).</summary>
+/// <summary><c>/v1/tasks</c>, and the start of a task for a request with <c>Prefer: respond-async</c> (RFC 7240).</summary>
 static class TaskRoutes
 {
     public static void Map(WebApplication app, INodeService node)
@@ -18,7 +18,7 @@ static class TaskRoutes
 
     public static bool IsAsync(HttpRequest http) => http.Headers["Prefer"].Any(value => value?.Contains("respond-async", StringComparison.OrdinalIgnoreCase) == true);
 
-    /// <summary>The answer is where to look, before anything is done.</summary>
+    /// <summary>Starts a task, and responds immediately with 202 and the task's URL.</summary>
     public static Task<IResult> BeginAsync(INodeService node, HttpRequest http, Func<TaskReply> begin) => ApiServer.AtLeaderAsync(
         node, http, () => Task.FromResult(begin()), task => Results.Accepted($"/v1/tasks/{task.Task}", task));
 

@@ -12,13 +12,15 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>TLS and plain HTTP on one port: the first byte tells them apart, so hosts need no second one in their firewalls.</summary>
+/// <summary>Serves TLS and plain HTTP on one port, distinguished by the first byte, so that firewalls need no second port.</summary>
 static class TlsListener
 {
-    /// <summary>Hosts of the pool ask for this name, and only they are asked for a certificate: no browser bothers people with that.</summary>
+    /// <summary>
+    /// The TLS server name that hosts use. Only this name requires a client certificate, so browsers never prompt for one.
+    /// </summary>
     public const string ServerName = "member.spm.invalid";
 
-    /// <summary>Commands with a token ask for this one: they know the pool's authority, and no names.</summary>
+    /// <summary>The TLS server name that commands with a token use. They verify the pool's CA, not the host name.</summary>
     public const string PoolName = "pool.spm.invalid";
 
     /// <summary>A TLS connection begins with a record of this type.</summary>
@@ -55,8 +57,8 @@ static class TlsListener
                 } ?? Own(),
                 ClientCertificateRequired = DomainPath.WithoutDomain(asked.ClientHelloInfo.ServerName) == ServerName,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-                // Only the key counts: neither a clock nor an authority can keep the hosts of a pool apart.
-                // It is checked below, where the lookup can wait for the storage.
+                // Only the key is checked, so that neither clock skew nor a CA problem can disconnect the hosts. The check is below, where
+                // the lookup can wait for the storage.
                 RemoteCertificateValidationCallback = (_, _, _, _) => true,
             }),
         });
@@ -80,11 +82,11 @@ static class TlsListener
             return last?.TargetCertificate == key ? last : shown = SslStreamCertificateContext.Create(key, null, offline: true);
         }
 
-        // What comes behind TLS, for those who speak none.
+        // Plain connections enter the pipeline here, after the TLS stages.
         door.Use(next => plain = next);
     }
 
-    /// <returns>Null when nothing came: browsers open connections that they may never use, and a node that ends waits for none.</returns>
+    /// <returns>Null if no byte arrives before the timeout or shutdown. Browsers open connections that they may never use.</returns>
     static async Task<bool?> IsTlsAsync(ConnectionContext connection)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(

@@ -6,8 +6,12 @@ using Microsoft.Net.Http.Headers;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Disks over HTTP, in the shape of oVirt's imageio: PUT with Content-Range, PATCH for zeros, GET with Range, <c>extents</c>.</summary>
-/// <remarks>Always the disk itself, never an image file: what a client sends can then not name a backing file, and needs no check afterwards.</remarks>
+/// <summary>
+/// Disk transfers over HTTP, modeled on oVirt's imageio: PUT with Content-Range, PATCH for zeros, GET with Range, and <c>extents</c>.
+/// </summary>
+/// <remarks>
+/// The data is always the raw disk content, never an image file. An upload thus cannot name a backing file, and needs no validation.
+/// </remarks>
 static class TransferRoutes
 {
     const int PieceBytes = 1 << 20;
@@ -53,7 +57,7 @@ static class TransferRoutes
         return transfers.Get(transfer);
     }
 
-    /// <summary>What arrived before the sender went away has come; the rest can be sent in another request.</summary>
+    /// <summary>If the client disconnects, the data written so far is kept, and the rest can be sent in another request.</summary>
     static async Task<TransferReply> PutAsync(IDiskTransfers transfers, string transfer, HttpRequest http)
     {
         var upload = transfers.Upload(transfer);
@@ -107,9 +111,9 @@ static class TransferRoutes
         return await SendAsync(download.SizeBytes, download.ReadAsync, http);
     }
 
-    /// <summary>One range, or all of it. Several at once are answered with all of it, as HTTP allows.</summary>
-    /// <param name="unit">What a range begins and ends at.</param>
-    /// <returns>How much was sent.</returns>
+    /// <summary>Sends one range, or the whole content. A request for several ranges gets the whole content, as HTTP allows.</summary>
+    /// <param name="unit">The required alignment of a range, in bytes.</param>
+    /// <returns>The number of bytes sent.</returns>
     internal static async Task<long> SendAsync(long size, Func<long, Memory<byte>, Task> read, HttpContext http, int unit = 1)
     {
         var response = http.Response;
@@ -138,7 +142,7 @@ static class TransferRoutes
             while (done < length)
             {
                 var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, length - done));
-                // Not under the client's token: a read that goes on after this would write into somebody else's buffer.
+                // Do not cancel the read when the client disconnects: it could still write to the buffer after that has been reused.
                 await read(from + done, piece);
                 await response.Body.WriteAsync(piece, http.RequestAborted);
                 done += piece.Length;
@@ -146,12 +150,12 @@ static class TransferRoutes
         }
         catch (Refusal) when (response.HasStarted)
         {
-            // The length was promised: whoever reads must not take what came for all of it.
+            // The headers have been sent. Abort, so that the client cannot mistake the partial body for a complete one.
             http.Abort();
         }
         catch (Refusal)
         {
-            // The reason is not as long as the disk.
+            // Reset Content-Length and the other headers for the error response.
             response.Clear();
             throw;
         }

@@ -4,9 +4,9 @@ using Microsoft.Extensions.Primitives;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Keeps out what a web page of another site sends through the browser of somebody who may reach this node.</summary>
-/// <remarks>Browsers say from where a page is; curl, Prometheus, nodes and commands do not, and are not asked.</remarks>
-/// <param name="names">What this node is called on the network.</param>
+/// <summary>Rejects cross-site requests, which another site's page sends through the browser of a user who can reach this node.</summary>
+/// <remarks>The checks rely on headers that browsers add. curl, Prometheus, nodes and commands send no origin, and need none.</remarks>
+/// <param name="names">The host names under which this node may be addressed.</param>
 sealed class WebPages(IReadOnlyCollection<string> names)
 {
     public Task CheckAsync(HttpContext context, RequestDelegate next)
@@ -19,8 +19,9 @@ sealed class WebPages(IReadOnlyCollection<string> names)
             return Denial.WriteAsync(context, StatusCodes.Status403Forbidden,
                 "cross-site request refused: it was sent by a web page of another site. Use 'spm' or curl.");
         }
-        // An attacker's name that leads to this node makes his page one of ours to the browser. Browsers always say how an answer may be packed, and
-        // no page can keep them from it; programs that do not are asked for no name. Nor is what is told to everybody: monitoring has names of its own.
+        // Prevent DNS rebinding, which makes an attacker's page appear same-origin. Browsers always send Accept-Encoding and scripts cannot
+        // remove it, so clients without it are exempt. So are health checks and metrics, because monitoring systems use their own host
+        // names.
         var mayBeBrowser = context.Connection.LocalIpAddress is not null && request.Headers.AcceptEncoding.Count > 0;
         if (mayBeBrowser && !IsKnown(request.Host) && request.Path.Value is not ("/healthz" or "/metrics" or "/metrics/pool"))
         {
@@ -32,16 +33,18 @@ sealed class WebPages(IReadOnlyCollection<string> names)
         return next(context);
     }
 
-    /// <summary>Somebody clicked a link to this node's page, in a dashboard or a mail. The page itself tells nothing, and asks for the rest as its own.</summary>
+    /// <summary>
+    /// Allows links to the web UI, for example from a dashboard. The page itself contains no data, and loads it with same-origin requests.
+    /// </summary>
     static bool IsLinkToPage(HttpRequest request) => HttpMethods.IsGet(request.Method) && request.Path == "/" && request.Headers["Sec-Fetch-Dest"] == "document";
 
-    /// <remarks><c>none</c>: a person typed the address.</remarks>
+    /// <remarks><c>none</c> means that the user typed the address.</remarks>
     static bool IsElsewhere(StringValues site) => site.Count > 0 && site.ToString() is not ("same-origin" or "none");
 
     static bool IsOwn(StringValues origin, HostString host) =>
         Uri.TryCreate(origin.ToString(), UriKind.Absolute, out var page) && page.Authority.Equals(host.Value, StringComparison.OrdinalIgnoreCase);
 
-    /// <remarks>Every browser names a host; old programs may not.</remarks>
+    /// <remarks>Every browser sends a Host header; old clients may not.</remarks>
     bool IsKnown(HostString host) => !host.HasValue || IPAddress.TryParse(host.Host, out _)
         || host.Host.TrimEnd('.') is var name && (name.Equals("localhost", StringComparison.OrdinalIgnoreCase) || names.Contains(name, StringComparer.OrdinalIgnoreCase));
 }

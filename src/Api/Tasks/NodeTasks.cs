@@ -4,10 +4,10 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Api.Tasks;
 
-/// <summary>The long work of a node while it is SPM.</summary>
-/// <param name="leading">The pool of the term that lasts; refuses when there is none.</param>
-/// <param name="ids">For work whose caller numbers nothing.</param>
-/// <param name="onEnded">Told of each that has ended.</param>
+/// <summary>The long-running tasks of a node while it is SPM.</summary>
+/// <param name="leading">Returns the pool of the current term, or throws if this node is not the SPM.</param>
+/// <param name="ids">Generates ids for requests that have none.</param>
+/// <param name="onEnded">Called when a task has finished.</param>
 sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider clock, Action<TaskReply>? onEnded = null) : ITaskService
 {
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
@@ -41,7 +41,7 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
 
     public Task EndOf(string id) => board.EndOf(id);
 
-    /// <exception cref="Refusal">Why there is no result.</exception>
+    /// <exception cref="Refusal">The task failed or was cancelled, or its result was not retained.</exception>
     public async Task<TReply> EndOfAsync<TReply>(TaskReply begun)
     {
         await board.EndOf(begun.Task);
@@ -73,7 +73,7 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
 
     public TaskReply Cancel(string task) => board.Cancel(task) ?? Remembered(task);
 
-    /// <summary>R24: what the journal says of one that a former SPM began.</summary>
+    /// <summary>R24: looks up a former SPM's task in the journal.</summary>
     TaskReply Remembered(string task)
     {
         if (!RequestId.TryParse(task, out var id))

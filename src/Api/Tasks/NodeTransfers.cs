@@ -6,16 +6,19 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Api.Tasks;
 
-/// <summary>Uploads, downloads and departures of a node while it is SPM. Each is a task: seen, cancelled and remembered as any other.</summary>
+/// <summary>The uploads, downloads and departures of a node while it is SPM. Each runs as an ordinary task.</summary>
 sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProvider clock) : IDiskTransfers
 {
-    /// <summary>An upload keeps its space and a slot; somebody who comes back after longer than this begins again.</summary>
+    /// <summary>The idle timeout of uploads and downloads. An abandoned upload would otherwise keep its space and its slot.</summary>
     static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(15);
 
-    /// <summary>Programs talk to each other: one that is not heard for so long is gone, and the guests of the volume should not wait for it.</summary>
+    /// <summary>
+    /// The idle timeout of a departure. The destination sends keepalives, so silence means that it is gone and must not keep the volume
+    /// from guests.
+    /// </summary>
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>Each has a process that serves it, and an upload an extent and a slot.</summary>
+    /// <summary>Limits the open transfers. Each needs a server process, and an upload also needs an extent and a slot.</summary>
     const int MostOpen = 64;
 
     readonly ConcurrentDictionary<string, Upload> uploads = [];
@@ -52,7 +55,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         var (id, verbs) = (tasks.Id(request.Request), leading());
         if (tasks.Find(id) is { HasEnded: true })
         {
-            // A copy of the message that comes late: opened again it would wait for somebody who has ended it.
+            // This is a late duplicate. A reopened departure would wait for a client that has already finished.
             throw Refusal.Conflict($"the departure {id} has finished. Use a new id.");
         }
         if (!verbs.Has(request))
@@ -61,7 +64,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         }
         var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
         await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => verbs.LeaveVolumeAsync(request, id, mine, stop));
-        // One of the same id that was joined may be at its beginning.
+        // If this request joined a departure with the same id, that one may not be open yet.
         var open = Departure(id);
         await Task.WhenAny(open.Opened, tasks.EndOf(id));
         var chain = open.Chain ?? throw Gone(id);
@@ -102,11 +105,11 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         {
             departure.Finish();
         }
-        // One that was finished before is answered with what came of it.
+        // A transfer that has already finished returns its stored outcome.
         return await tasks.EndOfAsync<VolumeReply>(tasks.Find(transfer) ?? throw Gone(transfer));
     }
 
-    /// <summary>Joins the one of the same id that is under way.</summary>
+    /// <summary>Starts a transfer, or joins the running one with the same id.</summary>
     async Task<TransferReply> BeginAsync<T>(
         ConcurrentDictionary<string, T> open, string id, string kind, string volume, T mine, Task opened, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act)
         where T : class
@@ -137,8 +140,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             await Task.WhenAny(opened, tasks.EndOf(id));
             if (!opened.IsCompleted)
             {
-                // It ended before it began: with the reason, or because the journal knows that it was done before. One that was just
-                // ending when this was asked again is joined, too: ours is then never opened, and nobody must find it.
+                // The task finished without opening the transfer: it failed, the journal shows that it was already done, or this request
+                // joined a task that was just finishing. Remove the entry, which will never be opened.
                 open.TryRemove(new(id, mine));
                 await tasks.EndOfAsync<VolumeReply>(begun);
             }

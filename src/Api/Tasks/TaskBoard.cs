@@ -1,7 +1,7 @@
 namespace OvirtSpm.Api.Tasks;
 
-/// <summary>The long work of this node: what runs, and what the last of it came to.</summary>
-/// <remarks>In memory. What took effect is in the journal under the same id, for the next SPM to tell (R24).</remarks>
+/// <summary>Tracks this node's running tasks and the outcomes of the most recent ones.</summary>
+/// <remarks>The state is kept only in memory. The next SPM finds what took effect in the journal, under the same id (R24).</remarks>
 sealed class TaskBoard(int kept = TaskBoard.Kept)
 {
     const int Kept = 256;
@@ -10,8 +10,10 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
     readonly Dictionary<string, Entry> entries = [];
     readonly Queue<Entry> ended = [];
 
-    /// <summary>Begins it, or joins the one of the same id that runs.</summary>
-    /// <param name="act">Ends by itself soon after its token is cancelled, with nothing half-made left. Its result is a volume, or what a deletion freed.</param>
+    /// <summary>Starts a task, or returns the running one with the same id.</summary>
+    /// <param name="act">
+    /// The work. On cancellation it must roll back and return promptly. Its result is a volume, or the reply to a deletion.
+    /// </param>
     /// <param name="why">Why it cannot be cancelled; null when it can.</param>
     public TaskReply Begin<T>(string id, string kind, string volume, string? why, Func<IProgress<double>, CancellationToken, Task<T>> act) where T : class
     {
@@ -28,7 +30,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
         return Read(entry).Reply();
     }
 
-    /// <summary>Told of each that has ended.</summary>
+    /// <summary>Called when a task has finished.</summary>
     public Action<TaskReply>? OnEnded { get; init; }
 
     public IReadOnlyList<TaskReply> List()
@@ -47,7 +49,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
         }
     }
 
-    /// <summary>Completes when it has ended; at once when there is none.</summary>
+    /// <summary>Completes when the task has finished, or immediately if it does not exist.</summary>
     public Task EndOf(string id)
     {
         lock (gate)
@@ -56,8 +58,8 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
         }
     }
 
-    /// <returns>Null when there is none of that id.</returns>
-    /// <exception cref="Refusal">It is of a kind that is brought to its end.</exception>
+    /// <returns>Null if no task has this id.</returns>
+    /// <exception cref="Refusal">This kind of task cannot be cancelled.</exception>
     public TaskReply? Cancel(string id)
     {
         Entry? entry;
@@ -69,7 +71,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
             }
             entry.Status = entry.Status.Cancelling();
         }
-        // Outside: whoever is told may go on at once, in this very call.
+        // Cancel outside the lock, because callbacks and continuations may run synchronously.
         entry.Stop.Cancel();
         return Read(entry).Reply();
     }

@@ -1,5 +1,5 @@
 namespace OvirtSpm.Api.Web;
 
-/// <param name="Look">Null when it did not answer.</param>
-/// <param name="Silence">Why.</param>
+/// <param name="Look">Null if the host did not respond.</param>
+/// <param name="Silence">The error, if the host did not respond.</param>
 sealed record HostAnswer(HostLook? Look, string? Silence);

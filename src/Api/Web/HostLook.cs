@@ -1,9 +1,9 @@
 namespace OvirtSpm.Api.Web;
 
-/// <summary>What only the host itself knows.</summary>
-/// <param name="Tasks">Null of a host that is not the SPM.</param>
+/// <summary>The state that must be queried from each host, because it is not on the storage.</summary>
+/// <param name="Tasks">Null unless the host is the SPM.</param>
 sealed record HostLook(StatusReply Status, IReadOnlyList<GuestReply> Guests, IReadOnlyList<TaskReply>? Tasks)
 {
-    /// <summary>The role in which a node has the pool's space and tasks.</summary>
+    /// <summary>The role in which a node reports the pool's space and tasks.</summary>
     public const string Leading = "leading";
 }

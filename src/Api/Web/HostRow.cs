@@ -1,8 +1,8 @@
 namespace OvirtSpm.Api.Web;
 
-/// <param name="Since">Whole seconds since its lease was seen to be renewed; null while that is as it should be.</param>
-/// <param name="Margin">Whole seconds in which it may act if it never renewed again; null when it did not answer.</param>
-/// <param name="Lasts">What the margin is right after a renewal: 8 T.</param>
+/// <param name="Since">Whole seconds since the last observed lease renewal; null while renewals are on time.</param>
+/// <param name="Margin">Whole seconds until the host's lease deadline; null if the host did not respond.</param>
+/// <param name="Lasts">The margin immediately after a renewal: 8 T.</param>
 /// <param name="Silence">Why it did not answer.</param>
 sealed record HostRow(
     string Name, string State, string Role, string Kind, string? Url, string? Build, int? Preference, bool? Maintenance, double? Since, double? Margin, double Lasts, bool? Reached,
@@ -11,7 +11,7 @@ sealed record HostRow(
     /// <summary>R19: a lease lasts 8 T, and is renewed every 2 T + 0.5 s.</summary>
     const int LeaseTimeouts = 8, LateTimeouts = 3;
 
-    /// <param name="own">Of the node that serves the page: timeouts are the pool's.</param>
+    /// <param name="own">The status of the node that serves the web UI. Its timeouts apply to the whole pool.</param>
     public static HostRow Of(HostReply host, HostAnswer? answer, StatusReply own)
     {
         var status = answer?.Look?.Status;

@@ -1,9 +1,11 @@
 namespace OvirtSpm.Api.Web;
 
-/// <summary>Asks the other hosts of the pool for themselves, not for whoever looks at the page: one question serves all who look.</summary>
+/// <summary>
+/// Queries the other hosts with this host's identity instead of a user's, so that one query serves all viewers of the web UI.
+/// </summary>
 interface IOtherHosts
 {
-    /// <param name="url">From its record on the LUN.</param>
-    /// <exception cref="Refusal">It does not answer.</exception>
+    /// <param name="url">The host's address, from its host record.</param>
+    /// <exception cref="Refusal">The host does not respond.</exception>
     Task<HostLook> AskAsync(string url);
 }

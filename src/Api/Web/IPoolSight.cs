@@ -1,6 +1,6 @@
 namespace OvirtSpm.Api.Web;
 
-/// <summary>The pool as the page's node sees it.</summary>
+/// <summary>The data source of the web UI: the pool as seen by the serving node.</summary>
 interface IPoolSight
 {
     Task<IReadOnlyList<HostReply>> HostsAsync();
@@ -8,13 +8,13 @@ interface IPoolSight
     /// <summary>Reads the metadata, all slots and all activation maps from the LUN.</summary>
     Task<IReadOnlyList<VolumeReply>> VolumesAsync();
 
-    /// <returns>The last ones, the newest last.</returns>
+    /// <returns>The most recent events, newest last.</returns>
     Task<IReadOnlyList<PoolEvent>> EventsAsync();
 
-    /// <summary>Costs no I/O.</summary>
+    /// <summary>Returns this node's state, without I/O.</summary>
     HostLook Own();
 
-    /// <summary>What another host says of itself; null where this node asks no others.</summary>
-    /// <exception cref="Refusal">It does not answer.</exception>
+    /// <summary>Queries another host's state; returns null if this node does not query other hosts.</summary>
+    /// <exception cref="Refusal">The host does not respond.</exception>
     Task<HostLook?> AskAsync(HostReply host);
 }

@@ -2,32 +2,33 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Api.Web;
 
-/// <summary>Reads the pool for the page: once for all who look, and not at all when nobody does.</summary>
+/// <summary>Polls the pool for the web UI. All viewers share the results, and polling stops when there are none.</summary>
 sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
 {
-    /// <summary>Of this node, from its memory: guests that grow are seen to grow.</summary>
+    /// <summary>This node's state comes from memory, so it can be polled often enough to show disks growing.</summary>
     static readonly TimeSpan OwnPace = TimeSpan.FromSeconds(1);
 
-    /// <summary>The SPM has the pool's space and tasks.</summary>
+    /// <summary>The SPM is polled more often than other hosts, because it reports the pool's space and tasks.</summary>
     static readonly TimeSpan LeaderPace = TimeSpan.FromSeconds(2);
 
     static readonly TimeSpan OthersPace = TimeSpan.FromSeconds(5);
 
-    /// <summary>Host records and the end of the history: a few small reads.</summary>
+    /// <summary>The interval for host records and recent events, which take a few small reads.</summary>
     static readonly TimeSpan RecordsPace = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// With thousands of volumes a reading takes megabytes from the LUN on which leases are renewed every 2 T + 0.5 s, and a renewal that waits behind it counts
-    /// as slow storage. So it is one fiftieth of the time at most, however slow the LUN is. What grows meanwhile is known from the hosts.
+    /// Listing thousands of volumes reads megabytes from the LUN. Leases are renewed there every 2 T + 0.5 s, and a delayed renewal counts
+    /// as slow storage. The pause is therefore 50 times the duration of the last listing, but at least this long. Meanwhile, the hosts
+    /// report which volumes grow.
     /// </summary>
     static readonly TimeSpan VolumesPace = TimeSpan.FromSeconds(5);
 
     const int VolumesShare = 50;
 
-    /// <summary>One reading that hung for a minute says little about the next.</summary>
+    /// <summary>Caps the pause, because one read that hung does not predict the next.</summary>
     static readonly TimeSpan LongestVolumesPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>A host that does not answer by then is shown as silent, and so is the LUN.</summary>
+    /// <summary>A host or a LUN that takes longer than this is shown as unresponsive.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     const int AskedAtOnce = 8;
@@ -45,7 +46,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
 
     public SpaceHistory Space { get; } = new(pool, clock);
 
-    /// <summary>Until it is disposed of, the rows are kept up to date.</summary>
+    /// <summary>Keeps the rows up to date until the result is disposed.</summary>
     public IDisposable Look()
     {
         lock (gate)
@@ -74,7 +75,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
 
     async Task ForgetAsync(CancellationTokenSource ended)
     {
-        // As long as the volumes are not due again: whoever loads the page anew does not make the node read them anew.
+        // Keep the rows until the next volume listing is due, so that reloading the page does not cause an extra one.
         await Task.Delay(VolumesPause(), clock);
         lock (gate)
         {
@@ -105,7 +106,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
 
     async Task RepeatVolumesAsync(CancellationToken stop)
     {
-        // Somebody may have come back before they are due.
+        // A viewer may have reconnected before the next listing is due.
         await WaitAsync(VolumesPause(), stop);
         await RepeatAsync("the volumes", VolumesPause, ReadVolumesAsync, stop);
     }
@@ -120,7 +121,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
             troubles.TryRemove(what, out _);
             Draw();
         }
-        // Whatever it is: whoever looks has to see that what is shown is old.
+        // Catch everything: viewers must be warned that the data is stale.
         catch (Exception failed)
         {
             Defects.Note(failed, "a reading for the web UI");
@@ -128,7 +129,9 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         }
     }
 
-    /// <summary>A read of a LUN that has lost its paths fails after minutes, or never: the page says so before.</summary>
+    /// <summary>
+    /// Shows a warning while a read hangs. On a LUN that has lost its paths, a read may take minutes to fail, or never return.
+    /// </summary>
     async Task<T> OfLunAsync<T>(string what, Task<T> read)
     {
         try
@@ -142,7 +145,9 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         }
     }
 
-    /// <summary>The page begins with all hosts, or with this one when the LUN does not answer.</summary>
+    /// <summary>
+    /// Delays the first update until the hosts have been read. If the LUN does not respond, only this node's data is shown.
+    /// </summary>
     async Task AwaitHostsAsync()
     {
         if (hosts is null)

@@ -3,10 +3,10 @@ using System.Text.Json;
 
 namespace OvirtSpm.Api.Web;
 
-/// <summary>What the page shows, as rows that have a kind and a name. Each knows when it changed last.</summary>
+/// <summary>The data of the web UI, as rows keyed by kind and name. Each row records the version of its last change.</summary>
 /// <remarks>
-/// A looker says how far he has read, and gets what is newer, as it is now. There are no queues: whoever reads slowly misses what was between, and costs no
-/// memory.
+/// A viewer passes the last version that it has seen, and gets the current value of each newer row. There are no queues, so a slow viewer
+/// skips intermediate values and uses no extra memory.
 /// </remarks>
 sealed class LiveRows
 {
@@ -15,10 +15,10 @@ sealed class LiveRows
     TaskCompletionSource news = NewSource();
     long last;
 
-    /// <param name="now">All rows of this kind: the others are gone.</param>
+    /// <param name="now">All current rows of this kind. Other rows are deleted.</param>
     public void Put(string kind, IEnumerable<(string Name, object Value)> now)
     {
-        // Thousands of rows: nobody who reads waits for them.
+        // Serialize outside the lock, so that thousands of rows do not block readers.
         var texts = now.Select(row => (row.Name, Text: JsonSerializer.Serialize(row.Value, WireJson.Options))).ToList();
         lock (gate)
         {
@@ -35,7 +35,7 @@ sealed class LiveRows
             }
             foreach (var name in gone)
             {
-                // Kept as a name without a text, for those who still have it.
+                // Keep a tombstone for the viewers that still have the row.
                 Set(rows, name, null);
             }
             if (last != before)
@@ -48,7 +48,7 @@ sealed class LiveRows
 
     public void Put(string kind, object value) => Put(kind, [("", value)]);
 
-    /// <summary>For the case that nobody looks any more.</summary>
+    /// <summary>Drops all rows. Call it only when there are no viewers.</summary>
     public void Clear()
     {
         lock (gate)
@@ -57,8 +57,10 @@ sealed class LiveRows
         }
     }
 
-    /// <param name="seen">0 for everything.</param>
-    /// <returns>Null when nothing changed; otherwise a JSON list of <c>[kind, name, value]</c>, without a value for what is gone.</returns>
+    /// <param name="seen">The last version that the viewer has seen; 0 returns all rows.</param>
+    /// <returns>
+    /// The current version, and a JSON list of <c>[kind, name, value]</c>, or null if nothing has changed. A deleted row has no value.
+    /// </returns>
     public (long Seen, string? Text) Since(long seen)
     {
         lock (gate)

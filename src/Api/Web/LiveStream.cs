@@ -5,20 +5,22 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Web;
 
-/// <summary>Sends one looker what changes, as server-sent events.</summary>
+/// <summary>Streams changes to one viewer as server-sent events.</summary>
 static class LiveStream
 {
-    /// <summary>Several readings often end together.</summary>
+    /// <summary>A delay that batches updates, because several polls often complete together.</summary>
     static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Something comes at least so often: a connection that is gone is noticed at both ends, and so is a token that was taken back.</summary>
+    /// <summary>
+    /// The keepalive interval. It lets both ends detect a dead connection, and bounds the time until the token is checked again.
+    /// </summary>
     static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(10);
 
-    /// <param name="first">A row for this looker alone.</param>
-    /// <param name="mayLook">Asked again and again: a stream lasts for days.</param>
+    /// <param name="first">The initial row, which is specific to this viewer.</param>
+    /// <param name="mayLook">Rechecks the authorization before each update, because a stream can last for days.</param>
     public static async Task SendAsync(HttpContext context, LiveReadings readings, string first, Func<ValueTask<bool>> mayLook)
     {
-        // The API ends last, and waits for requests under way: this one is not worth waiting for.
+        // On shutdown, the server waits for open requests. Close the stream so that it does not delay that.
         var closing = context.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, closing);
         context.Response.ContentType = "text/event-stream";
@@ -43,11 +45,14 @@ static class LiveStream
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException)
         {
-            // He closed the page, or the node ends.
+            // The user closed the page, or the node is stopping.
         }
     }
 
-    /// <remarks>With thousands of volumes the first message is a tenth of its size. No secret is in it that a guess of somebody else could be packed with.</remarks>
+    /// <remarks>
+    /// With thousands of volumes, gzip reduces the first message to a tenth. The stream has no secret that a compression side channel could
+    /// leak.
+    /// </remarks>
     static Stream Pack(HttpContext context)
     {
         if (!context.Request.Headers.AcceptEncoding.ToString().Contains("gzip", StringComparison.Ordinal))

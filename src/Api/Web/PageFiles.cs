@@ -5,7 +5,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace OvirtSpm.Api.Web;
 
-/// <summary>The page's files, which are part of the program.</summary>
+/// <summary>Serves the web UI's files, which are embedded in the assembly.</summary>
 static class PageFiles
 {
     public const string Start = "index.html";
@@ -34,7 +34,7 @@ static class PageFiles
         await context.Response.Body.WriteAsync(file.Content, context.RequestAborted);
     }
 
-    /// <summary>Nothing from elsewhere runs in the page, and no other site shows it in a frame, where a click could be stolen.</summary>
+    /// <summary>Forbids content from other origins, and prevents clickjacking by forbidding frames.</summary>
     static void Protect(HttpResponse response)
     {
         var headers = response.Headers;
@@ -43,7 +43,7 @@ static class PageFiles
         headers[HeaderNames.XFrameOptions] = "DENY";
         headers["Referrer-Policy"] = "no-referrer";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
-        // Asked for each time, and then not sent again: the page of an updated node never meets old scripts.
+        // Browsers must revalidate each file by its ETag, so an upgraded node's page never runs with old scripts.
         headers.CacheControl = "no-cache";
     }
 

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Api.Web;
 
-/// <summary>Joins what the hosts say to rows of the page.</summary>
+/// <summary>Combines the hosts' reports into the rows of the web UI.</summary>
 static class PoolPicture
 {
-    /// <param name="own">Of the node that serves the page.</param>
+    /// <param name="own">The status of the node that serves the web UI.</param>
     /// <param name="troubles">What could not be read, and why.</param>
     public static void Draw(LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers, IReadOnlyDictionary<string, string> troubles)
     {
@@ -27,7 +27,7 @@ static class PoolPicture
         }
     }
 
-    /// <summary>Each once, with the hosts that say it.</summary>
+    /// <summary>Lists each distinct warning once, with the hosts that report it.</summary>
     static List<WarningRow> WarningsOf(List<HostLook> looks, IReadOnlyDictionary<string, string> troubles) =>
     [
         .. looks.SelectMany(look => (look.Status.Ranked ?? [.. look.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))]).Select(warning => (warning, look.Status.Name)))
@@ -36,7 +36,9 @@ static class PoolPicture
             $"the web UI cannot show the current state of {trouble.Key}: {trouble.Value}", WarningReply.Care, [])),
     ];
 
-    /// <summary>What grows, as the host knows that serves it: the list of volumes is read from the LUN, and more rarely.</summary>
+    /// <summary>
+    /// The current sizes of active disks, from the hosts that serve them. The volume list is read from the LUN less often.
+    /// </summary>
     static IEnumerable<(string, object)> Disks(List<HostLook> looks)
     {
         var disks = new Dictionary<string, DiskRow>();
@@ -54,12 +56,12 @@ static class PoolPicture
         return disks.Select(disk => (disk.Key, (object)disk.Value));
     }
 
-    /// <summary>To two digits: a rate that is measured anew every second is no news each time.</summary>
+    /// <summary>Rounds to two significant digits, so that small fluctuations do not cause an update every second.</summary>
     static double? Rounded(double? value) => value is { } exact && exact > 0 && Math.Pow(10, Math.Floor(Math.Log10(exact)) - 1) is var unit ? Math.Round(exact / unit) * unit : value;
 }
 
-/// <param name="Silent">Seconds since the SPM's lease was seen to be renewed; null while that is as it should be.</param>
-/// <param name="Bound">Seconds from a crash of the SPM to the next one, at most.</param>
+/// <param name="Silent">Seconds since the SPM's last observed renewal; null while renewals are on time.</param>
+/// <param name="Bound">The upper bound on a failover, in seconds.</param>
 sealed record NodeRow(
     string Domain, string Name, string Role, int? LeaderId, string? LeaderName, double? Silent, double Bound, string Kind);
 

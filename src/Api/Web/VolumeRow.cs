@@ -1,7 +1,9 @@
 namespace OvirtSpm.Api.Web;
 
-/// <summary>A disk's top volume as the page needs it: there are thousands, so the usual is left out. Sizes are bytes.</summary>
-/// <param name="Size">Of the disk that a guest sees.</param>
+/// <summary>
+/// A disk's top volume in the web UI. Default values are omitted, because there can be thousands of rows. Sizes are in bytes.
+/// </summary>
+/// <param name="Size">The virtual size.</param>
 /// <param name="State">Null when it is ready.</param>
 sealed record VolumeRow(
     string? Alias, long Size, long Allocated, long Maximum, string Format, string? Role, string? State, IReadOnlyList<string>? On,

@@ -1,4 +1,4 @@
-// Asks back before something is done, and shows the node's own words when it refuses.
+// The confirmation dialog. It also shows the node's error message if the request fails.
 import { find, say } from './dom.js';
 import { Refused } from './node.js';
 import { leader } from './pool.js';
@@ -16,8 +16,8 @@ export function urlOf(path) {
   return chosenDomain && path !== '/session' ? `/v1/domains/${encodeURIComponent(chosenDomain)}${path}` : `/v1${path}`;
 }
 
-// what: title, text, yes (the button), danger, name {label, value} if a text is needed, field {label, unit, value} if a number is,
-// call(number, text) that sends the requests, done(reply) that gives the text for the end
+// Fields of `what`: title, text, yes (the button's label), danger, name {label, value} for a text input, field {label, unit, value} for a
+// number input, call(number, text) to send the requests, and done(reply) for the success message.
 export function confirm(what) {
   current = what;
   say(find('ask-title'), what.title);

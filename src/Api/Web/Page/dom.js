@@ -1,11 +1,11 @@
-// Texts of users go to the page as text only: nothing here takes markup.
+// DOM helpers. None of them accepts markup, so user input is always inserted as text.
 export const find = (id) => document.getElementById(id);
 
 export function say(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }
 
-// A node of a kind, with a class and what is in it.
+// Creates an element with the given tag, class and children.
 export function make(kind, look = '', ...inside) {
   const node = document.createElement(kind);
   if (look) node.className = look;
@@ -13,8 +13,8 @@ export function make(kind, look = '', ...inside) {
   return node;
 }
 
-// Rows that stay the same nodes while they are shown, so that nobody loses his place or the focus.
-// draw(node, item) fills a node that create() made.
+// Updates a keyed list. Existing elements are reused, which preserves the scroll position and the focus. draw(node, item) fills an element
+// returned by create().
 export function list(parent, items, key, create, draw) {
   const known = parent.rows_ ??= new Map();
   const wanted = new Map(items.map((item) => [key(item), item]));

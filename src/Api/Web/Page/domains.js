@@ -1,4 +1,4 @@
-// On a host with several domains: one link for each, with its free space or its trouble.
+// On a host with several domains, shows a link to each, with its free space or its problem.
 import { chosenDomain } from './ask.js';
 import { find, list, make, say } from './dom.js';
 import { size } from './format.js';

@@ -1,4 +1,4 @@
-// How amounts and times are written.
+// Formatting of sizes, counts and times.
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
 export function size(bytes) {

@@ -1,4 +1,4 @@
-// Everything that this page asks of its node.
+// The web UI's API client.
 import { urlOf } from './ask.js';
 
 export class Refused extends Error {
@@ -30,16 +30,16 @@ async function refusalOf(response) {
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// Follows the pool for as long as the page is looked at.
-//   rows(list)      what changed, [kind, name, value] each; fresh: everything before is void
-//   link(isLive)    whether anything is heard
-//   refused(words)  a token is needed
+// Streams the pool's state while the page is visible, and calls:
+// rows(list, fresh) with the changed rows, each [kind, name, value]; fresh marks the first message of a connection
+// link(isLive) with the state of the connection
+// refused(message, status) when access is denied
 export async function follow({ rows, link, refused }) {
   for (let failures = 0; ; failures++) {
     await untilSeen();
     const stop = new AbortController();
     const hidden = leaveWhenHidden(stop);
-    // Something comes every 10 s: a line that is dead without a word would look like a quiet pool.
+    // The node sends a keepalive every 10 s. Without this timeout, a dead connection would look like an idle pool.
     let watch;
     const heard = () => { clearTimeout(watch); watch = setTimeout(() => stop.abort(), 25000); };
     try {
@@ -56,7 +56,7 @@ export async function follow({ rows, link, refused }) {
         }
       }
     } catch {
-      // The node ends, the network is gone, or nobody looks.
+      // The node stopped, the network failed, or the page is hidden.
     } finally {
       clearTimeout(watch);
       hidden();
@@ -83,7 +83,7 @@ async function* messagesOf(body, heard) {
   }
 }
 
-// Browsers keep six connections to a node: pages that nobody sees must not use them up.
+// Browsers allow six connections per server, so hidden tabs must release theirs.
 function leaveWhenHidden(stop) {
   let timer;
   const look = () => { clearTimeout(timer); if (document.hidden) timer = setTimeout(() => stop.abort(), 60000); };

@@ -47,7 +47,7 @@ function draw() {
 
 let losing, heardAt;
 
-// A node that restarts is back within seconds; nobody has to be frightened by that.
+// Delay the warning, because a restarting node is back within seconds.
 function link(isLive) {
   find('link').toggleAttribute('data-live', isLive);
   say(find('link'), isLive ? 'live' : 'no connection');
@@ -61,11 +61,11 @@ function link(isLive) {
   }
 }
 
-// Plain HTTP from another machine: the node takes no token, and browsers send none.
+// Login is impossible over plain HTTP from another machine: the node rejects the token, and the browser withholds the cookie.
 const isOpen = location.protocol === 'http:' && !['localhost', '[::1]'].includes(location.hostname) && !location.hostname.startsWith('127.');
 
 function login(words, status) {
-  // Without a token the node says what commands can do instead.
+  // The node's message for a missing token is written for CLI users, so replace it.
   if (status === 401 && !words.startsWith('this token')) words = 'A token is required to view this pool.';
   find('view').hidden = true;
   find('login').hidden = false;

@@ -26,7 +26,7 @@ export function drawVerdict() {
   });
 }
 
-// The page of a node that is gone must not go on saying that all is well. The other hosts have the same page.
+// When the node is unreachable, hides the stale health summary and links to the web UI of other hosts.
 export function showLost(since) {
   find('lost').hidden = !since;
   find('verdict').hidden = !!since;

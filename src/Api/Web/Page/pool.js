@@ -1,4 +1,4 @@
-// What the node has told of the pool, and what follows from it.
+// The pool's state as reported by the node, and the values derived from it.
 import { many, names, span } from './format.js';
 
 const roles = ['none', 'metrics', 'viewer', 'mover', 'operator', 'member', 'admin'];
@@ -12,11 +12,11 @@ export const pool = {
 
 export const may = (role) => roles.indexOf(pool.you.role) >= roles.indexOf(role);
 
-// Takes what changed. Returns the kinds.
+// Applies the changed rows, and returns the kinds that were affected.
 export function take(rows, before) {
   const kinds = new Set(rows.map((row) => row[0]));
   if (kinds.has('node') && before.old) {
-    // The first message of a new connection has everything: what is not in it is gone.
+    // The first update on a new connection is complete, so drop the rows that it does not contain.
     for (const kind of Object.keys(pool)) {
       if (pool[kind] instanceof Map && (!late.includes(kind) || kinds.has(kind))) { pool[kind].clear(); kinds.add(kind); }
     }
@@ -34,9 +34,9 @@ export const volumeName = (uuid) => pool.volumes.get(uuid)?.alias ?? uuid.slice(
 
 export const leader = () => [...pool.hosts.values()].find((host) => host.role === 'spm' && host.state === 'live' && !host.silence);
 
-// A guest that does not run: why, and how bad that is. Null for one that runs.
+// Returns the problem of a guest that is not running or cannot get space, with its severity; null for a healthy guest.
 export function standing(guest) {
-  // Between two refusals it asks again, and its writes wait all the time.
+  // Also count held writes: a disk leaves the 'refused' state while the extend is retried, but its writes keep waiting.
   const waits = guest.disks.filter((disk) => disk.state === 'refused' || disk.state === 'paused' || pool.disks.get(disk.volume)?.held);
   const why = [guest.why, ...guest.disks.filter((disk) => disk.why).map((disk) => `${volumeName(disk.volume)}: ${disk.why}`)].filter(Boolean).join('. ');
   if (guest.storageError || guest.disks.some((disk) => disk.state === 'failed')) return { level: 'bad', state: 'storage error', why };
@@ -49,19 +49,19 @@ const order = { bad: 0, care: 1, note: 2 };
 
 export const isLost = (host) => host.kind === 'node' && (host.state === 'fail' || host.state === 'dead');
 
-// Its guests may be down, and their disks cannot be used elsewhere.
+// A lost host with active volumes is urgent: its guests may be down, and their disks cannot be used elsewhere.
 const hasVolumes = (host) => [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
 
 const sentence = (text) => text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
 
-// For whoever was woken: the worst facts in one sentence, what they mean, and all warnings that this does not say already.
+// The health summary: the worst problems in one sentence, their consequences, and the warnings that it does not cover.
 export function verdict() {
   const { node, space } = pool;
   const facts = [];
   const fact = (level, text, means) => facts.push({ level, text, means });
   const hosts = [...pool.hosts.values()], guests = [...pool.guests.values()].map((guest) => ({ name: guest.name, ...standing(guest) }));
   const said = [...pool.warnings];
-  // The node's own words go with the fact that they explain.
+  // Takes a matching warning out of the list, so that it can be shown with the problem that it explains.
   const words = (pattern) => {
     const at = said.findIndex((one) => pattern.test(one.text));
     return at < 0 ? null : sentence(said.splice(at, 1)[0].text.replace(/^the pool is full: /, ''));

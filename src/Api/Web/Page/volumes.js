@@ -15,7 +15,7 @@ find('next').addEventListener('click', () => turn(1));
 for (const button of find('volumes').tHead.querySelectorAll('button')) {
   button.addEventListener('click', () => {
     const by = button.dataset.sort;
-    // Amounts: the largest first is what people look for.
+    // Sizes are sorted largest first by default.
     sort = { by, down: sort.by === by ? !sort.down : !['name', 'guest', 'state'].includes(by) };
     page = 0;
     choose();
@@ -28,7 +28,7 @@ function turn(pages) {
   find('volumes-title').scrollIntoView({ block: 'start' });
 }
 
-// All of them anew: when the list was read again.
+// Rebuilds the whole table from the current volume list.
 export function takeVolumes() {
   find('new-disk').hidden = !may('operator');
   const guests = new Map([...pool.guests.values()].flatMap((guest) => guest.disks.map((disk) => [disk.volume, guest.name])));
@@ -60,7 +60,7 @@ function choose() {
   show();
 }
 
-// Only the rows of one page: also when what is in use has grown.
+// Redraws only the current page. Also called when an active disk has grown.
 export function show() {
   const pages = Math.max(1, Math.ceil(found.length / perPage));
   page = Math.min(Math.max(page, 0), pages - 1);
