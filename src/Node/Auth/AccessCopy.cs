@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Auth;
 
 /// <summary>What a host's gateway needs to authenticate users while the home domain's node is down.</summary>
-/// <param name="Certificate">Of the CA.</param>
+/// <param name="Certificate">The CA certificate, in DER format.</param>
 /// <param name="Key">The CA's private key, PEM.</param>
 sealed record AccessCopy(byte[] Certificate, string Key, IReadOnlyList<GrantRecord> Grants)
 {

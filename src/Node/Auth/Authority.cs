@@ -5,14 +5,16 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Node.Auth;
 
-/// <summary>The pool's authority with its key: signs what hosts show to people, so that these have one file to trust for all hosts, also later ones.</summary>
-/// <remarks>Hosts do not rely on it among themselves: whoever was a host of the pool knows the key.</remarks>
+/// <summary>
+/// The pool's CA and its private key. It signs the hosts' server certificates, so clients trust one file for all current and future hosts.
+/// </summary>
+/// <remarks>Hosts do not use the CA to authenticate each other, because every former host knows its key.</remarks>
 sealed class Authority : IDisposable
 {
-    /// <summary>Browsers take nothing that lasts longer.</summary>
+    /// <summary>The longest certificate lifetime that browsers accept.</summary>
     static readonly TimeSpan Lasts = TimeSpan.FromDays(397);
 
-    /// <summary>Whoever's clock is behind must not wait for a certificate to begin.</summary>
+    /// <summary>Certificates are backdated, so that a client with a slow clock accepts them.</summary>
     static readonly DateTimeOffset begin = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     readonly ECDsa key;
@@ -32,7 +34,7 @@ sealed class Authority : IDisposable
 
     public AuthorityReply Reply => new(certificate.ExportCertificatePem() + "\n", Pin);
 
-    /// <param name="former">A key that it had before; null for a new one.</param>
+    /// <param name="former">An existing private key to reuse; null generates a new one.</param>
     public static Authority Create(Guid pool, string? former = null)
     {
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -62,14 +64,14 @@ sealed class Authority : IDisposable
         }
         catch (Exception bad) when (bad is ArgumentException or CryptographicException)
         {
-            // As with another one's key.
+            // Treat an unreadable key like one that does not match.
         }
         key.Dispose();
         shown.Dispose();
         return null;
     }
 
-    /// <summary>What a host shows; the authority is left out, since whoever looks has it.</summary>
+    /// <summary>Issues a server certificate for this host. The chain omits the CA, which clients already have.</summary>
     /// <param name="names">Names and addresses of the host.</param>
     public SslStreamCertificateContext Sign(IReadOnlyCollection<string> names, DateTimeOffset now)
     {

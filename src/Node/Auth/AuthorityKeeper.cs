@@ -6,23 +6,28 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Auth;
 
-/// <summary>Sees to it that this host can show people something that they trust: the first SPM makes the authority, the other hosts get its key from each other.</summary>
-/// <remarks>Its certificate stands on the LUN. The key lies in <c>identity</c> of the state directory of each host, and on no LUN.</remarks>
+/// <summary>
+/// Keeps this host supplied with a server certificate. The first SPM creates the pool's CA, and the other hosts fetch its key from each
+/// other.
+/// </summary>
+/// <remarks>
+/// The CA certificate is stored on the LUN. The private key never is: each host keeps it under <c>identity</c> in its state directory.
+/// </remarks>
 /// <param name="leading">The pool, while this host is its SPM.</param>
-/// <param name="others">Asks the other hosts, the SPM first, for the key; each answer as it comes.</param>
-/// <param name="names">Of this host.</param>
+/// <param name="others">Requests the key from the other hosts in turn, and yields each reply.</param>
+/// <param name="names">Returns this host's names and addresses.</param>
 sealed class AuthorityKeeper(
     IControlArea ground, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others,
     Func<IReadOnlyCollection<string>> names,
     TimeProvider clock, ILogger log) : IRemoteAuth
 {
-    /// <summary>While this host has no key, and while it has.</summary>
+    /// <summary>The poll intervals before and after this host has obtained the CA key.</summary>
     static readonly TimeSpan Seeking = TimeSpan.FromSeconds(2), Looking = TimeSpan.FromSeconds(3);
 
-    /// <summary>Names and addresses of a host change.</summary>
+    /// <summary>The certificate is reissued regularly, because a host's names and addresses can change.</summary>
     static readonly TimeSpan SignEvery = TimeSpan.FromDays(1);
 
-    /// <summary>Where several hosts start at once, one asks before the other has it.</summary>
+    /// <summary>Failed attempts before a warning. When hosts start together, one may request the key before another has it.</summary>
     const int PatientLooks = 15;
 
     readonly AccessStore store = new(ground);
@@ -37,15 +42,15 @@ sealed class AuthorityKeeper(
 
     public SslStreamCertificateContext? Signed => signed;
 
-    /// <summary>Shown to people in place of what the authority signs.</summary>
+    /// <summary>The administrator's certificate, which browsers get instead of the one signed by the pool's CA.</summary>
     public OwnCertificate? Instead { get; init; }
 
     public string? Key => own?.Key;
 
-    /// <summary>What people have to trust; null as long as this host does not have the key.</summary>
+    /// <summary>The CA certificate for clients; null until this host has the CA key.</summary>
     public AuthorityReply? Trusted => own?.Reply;
 
-    /// <summary>For people; null when all is well.</summary>
+    /// <summary>A warning for the operator; null if there is no problem.</summary>
     public string? Problem => inVain > PatientLooks
         ? "remote clients cannot be served: no running host has the key of the pool's CA. Start the hosts that had it, or create a new CA "
             + "with 'spm access ca --renew'"
@@ -87,7 +92,7 @@ sealed class AuthorityKeeper(
         {
             one.Release();
         }
-        // Whoever hears of it may go to any host.
+        // Give all hosts time to switch to the new CA, because the caller may contact any of them next.
         await Task.Delay(Looking + Seeking, clock);
         return made;
     }
@@ -101,7 +106,7 @@ sealed class AuthorityKeeper(
             {
                 if (leading() is not null)
                 {
-                    // Also where both copies were damaged: with the former key every token stays what it is.
+                    // This also covers damage to both copies. Reusing the previous key then keeps all tokens valid.
                     await MakeAsync(null, Authority.Create(ground.Superblock.Pool, Former()));
                 }
                 return;
@@ -119,7 +124,7 @@ sealed class AuthorityKeeper(
             }
             if (!own!.HasKeyUsage && leading() is not null)
             {
-                // With the same key and name: tokens stay valid, and so do copies of the former certificate.
+                // Reissue the CA with the same key and name, so that tokens and copies of the old certificate stay valid.
                 await MakeAsync(pin, Authority.Create(ground.Superblock.Pool, own.Key));
             }
             if (clock.GetElapsedTime(signedAt) >= SignEvery)
@@ -133,7 +138,7 @@ sealed class AuthorityKeeper(
         }
     }
 
-    /// <summary>The key is safe here before the LUN names it.</summary>
+    /// <summary>Saves the key locally before it publishes the certificate, so that a crash cannot leave a CA without a key.</summary>
     async Task<Authority> MakeAsync(string? replaces, Authority made)
     {
         PrivateFile.Write(FileOf(made.Pin), made.Key);
@@ -175,7 +180,7 @@ sealed class AuthorityKeeper(
 
     string Folder => Path.Combine(state, "identity");
 
-    /// <summary>A state directory may have served another pool.</summary>
+    /// <summary>Includes the pool's UUID, because the state directory may have been used for another pool.</summary>
     string Prefix => $"authority-{ground.Superblock.Pool:N}-";
 
     string FileOf(string pin) => Path.Combine(Folder, $"{Prefix}{pin}.key");

@@ -2,14 +2,14 @@ using System.Runtime.CompilerServices;
 
 namespace OvirtSpm.Node.Auth;
 
-/// <summary>Asks the other hosts of the pool for the authority's key. Only over TLS, and each end shows its own.</summary>
+/// <summary>Fetches the CA key from the pool's other hosts, only over mutual TLS.</summary>
 sealed class AuthorityKeys(IMembers members, Membership membership)
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Patience };
 
-    /// <returns>One after the other, from those that have it.</returns>
+    /// <returns>The key from each live host that has one.</returns>
     public async IAsyncEnumerable<string> AskAsync([EnumeratorCancellation] CancellationToken stop)
     {
         foreach (var host in membership.Keeper?.Hosts.Snapshot() ?? [])

@@ -4,21 +4,23 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Node.Auth;
 
-/// <summary>A certificate that the administrator has from elsewhere, shown to people instead of the pool's own. Read again when its file changes.</summary>
-/// <param name="path">PEM: the certificate, and those between it and its root.</param>
-/// <param name="key">PEM.</param>
+/// <summary>
+/// A server certificate supplied by the administrator, used instead of the pool's own. It is reloaded when its files change.
+/// </summary>
+/// <param name="path">The PEM file with the certificate and any intermediates.</param>
+/// <param name="key">The PEM file with the private key.</param>
 sealed class OwnCertificate(string path, string key)
 {
     (DateTime Changed, SslStreamCertificateContext Context)? read;
 
-    /// <exception cref="Refusal">It cannot be read, and never was.</exception>
+    /// <exception cref="Refusal">The files cannot be loaded, and no earlier version is cached.</exception>
     public SslStreamCertificateContext Context
     {
         get
         {
             try
             {
-                // A moment in which only one of the two is new ends with the old pair.
+                // While only one of the two files has been replaced, loading fails and the old pair stays in use.
                 if (Changed() is var changed && read?.Changed != changed)
                 {
                     read = (changed, Read());

@@ -3,22 +3,22 @@ using System.Security.Cryptography;
 
 namespace OvirtSpm.Node.Auth;
 
-/// <summary>What tokens are worth: as it stands on the LUN, read again every few seconds while they are shown.</summary>
+/// <summary>Validates tokens against the stored grants, which are cached for a few seconds.</summary>
 sealed class TokenValidator(AccessStore store, TimeProvider clock)
 {
-    /// <summary>So long a grant that was taken back goes on.</summary>
+    /// <summary>How long a revoked token stays valid in the cache, provided that the storage responds.</summary>
     static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
 
-    /// <summary>A new one counts at once.</summary>
+    /// <summary>The cache time when a token does not match. It is short, so that a new token works almost immediately.</summary>
     static readonly TimeSpan Between = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Storage that does not answer keeps nobody out who is known.</summary>
+    /// <summary>After this wait the cached grant is used, so that hung storage does not lock out known users.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     readonly ConcurrentDictionary<int, Seen> seen = [];
     readonly SemaphoreSlim guessing = new(1);
 
-    /// <returns>Null when it gives no access.</returns>
+    /// <returns>Null if the token is not valid.</returns>
     public async ValueTask<Caller?> FindAsync(AccessToken token)
     {
         if (token.Number is < 1 or > GrantRecord.Most)
@@ -42,7 +42,9 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
         grant is { Role: { } role } && Matches(grant, Convert.FromHexString(AccessToken.HashOf(token.Secret))) && !grant.IsOver(now)
             ? new Caller(RoleOf(role), $"'{grant.Name}'", HasToken: true) : null;
 
-    /// <summary>One after the other: whoever guesses gets little of what is read beside the leases, whatever numbers he tries.</summary>
+    /// <summary>
+    /// Lookups for unknown tokens are serialized, so that guessing tokens causes little I/O that competes with lease renewals.
+    /// </summary>
     async Task LookAsync(Seen grant, int number, byte[] hash)
     {
         await guessing.WaitAsync();
@@ -100,7 +102,7 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
             }
             catch (IOException)
             {
-                // What is known goes on.
+                // Keep the cached grant.
             }
         }
     }

@@ -6,8 +6,12 @@ using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Node.Events;
 
-/// <summary>What a <see cref="LunJournal"/> works on. Akka makes the journal itself, so it is found in the actor system's setup.</summary>
-/// <param name="codecs">The serializers whose bytes are read back; null: all. Akka's usual one makes whatever type the bytes name.</param>
+/// <summary>
+/// The dependencies of <see cref="LunJournal"/>. Akka constructs the journal, so they are passed in the actor system's setup.
+/// </summary>
+/// <param name="codecs">
+/// The serializers whose entries are replayed; null for all. Akka's default serializer would instantiate any type that the data names.
+/// </param>
 sealed class LunJournalSetup(EventStore store, IReadOnlyCollection<int>? codecs) : Akka.Actor.Setup.Setup
 {
     public EventStore Store => store;
@@ -15,8 +19,8 @@ sealed class LunJournalSetup(EventStore store, IReadOnlyCollection<int>? codecs)
     public bool Reads(int codec) => codecs?.Contains(codec) ?? true;
 }
 
-/// <summary>Akka.Persistence's journal on the pool's LUN, for as long as one host is SPM.</summary>
-/// <remarks>The oldest entries are overwritten, so whoever replays from the first number gets those that are left.</remarks>
+/// <summary>An Akka.Persistence journal on the pool's LUN, for one SPM term.</summary>
+/// <remarks>The oldest entries are overwritten, so a replay from the start returns only those that remain.</remarks>
 sealed class LunJournal : AsyncWriteJournal
 {
     readonly LunJournalSetup setup = Context.System.Settings.Setup.Get<LunJournalSetup>().Value;
@@ -55,7 +59,7 @@ sealed class LunJournal : AsyncWriteJournal
             }
             catch (Exception unserializable)
             {
-                // Of this write alone: the others have nothing to do with it.
+                // Reject only this write; the others are independent.
                 why = unserializable;
             }
             rejected.Add(why!);

@@ -4,10 +4,10 @@ using Akka.Serialization;
 
 namespace OvirtSpm.Node.Events;
 
-/// <summary>Events as the JSON that the API has, too: whoever reads the LUN without Akka understands it.</summary>
+/// <summary>Serializes events in the API's JSON format, so that the log can be read without Akka.</summary>
 sealed class PoolEventSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>Stands on the LUN.</summary>
+    /// <summary>The serializer id. It is part of the on-disk format.</summary>
     public const int Number = 7401;
 
     public override int Identifier => Number;
@@ -16,6 +16,6 @@ sealed class PoolEventSerializer(ExtendedActorSystem system) : SerializerWithStr
 
     public override byte[] ToBinary(object obj) => JsonSerializer.SerializeToUtf8Bytes((PoolEvent)obj, WireJson.Options);
 
-    /// <returns>For what this version does not understand something that is no event: an SPM goes on behind it.</returns>
+    /// <returns>The event, or only the manifest if this release cannot parse the entry, so that the replay skips it.</returns>
     public override object FromBinary(byte[] bytes, string manifest) => (object?)EventView.Parse(manifest, bytes) ?? manifest;
 }

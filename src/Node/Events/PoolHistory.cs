@@ -2,8 +2,8 @@ using Akka.Persistence;
 
 namespace OvirtSpm.Node.Events;
 
-/// <summary>The pool's history as a persistent actor: reads what former SPMs wrote, and goes on from there.</summary>
-/// <remarks>Akka stops it for good when a write fails. Whoever sends it events learns of that through <see cref="Life"/>.</remarks>
+/// <summary>The event log as a persistent actor. It replays what former SPMs wrote, and appends to it.</summary>
+/// <remarks>Akka stops the actor permanently when a write fails. Senders detect that through <see cref="Life"/>.</remarks>
 sealed class PoolHistory : ReceivePersistentActor
 {
     readonly Life life;
@@ -20,7 +20,7 @@ sealed class PoolHistory : ReceivePersistentActor
 
     public override string PersistenceId => EventView.Series;
 
-    /// <summary>One of these actors, from its begin until a write fails or the term ends.</summary>
+    /// <summary>The lifetime of one actor instance, which ends when a write fails or the term ends.</summary>
     public sealed class Life
     {
         public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -35,7 +35,7 @@ sealed class PoolHistory : ReceivePersistentActor
 
         public IReadOnlyList<PoolEvent> Events => events;
 
-        /// <summary>How many of them, from the first on, are dealt with.</summary>
+        /// <summary>The number of events, counted from the first, that have been written.</summary>
         public int Done
         {
             get => done;
@@ -50,7 +50,7 @@ sealed class PoolHistory : ReceivePersistentActor
     void Write(Batch batch)
     {
         batch.HasBegun = true;
-        // Each stands by itself: all of them together may be too large for one block. Akka still hands them on in one piece.
+        // Persist each event separately, because an atomic batch may exceed one block. Akka still batches the journal calls.
 #pragma warning disable AK1006
         foreach (var happened in batch.Events)
         {
@@ -72,7 +72,7 @@ sealed class PoolHistory : ReceivePersistentActor
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        // Cannot be with what was cut to size; the actor is begun anew then.
+        // This should not happen, because events are truncated to fit. The next write starts a new actor.
         life.Why ??= cause;
         Context.Stop(Self);
     }

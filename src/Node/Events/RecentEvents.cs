@@ -1,6 +1,6 @@
 namespace OvirtSpm.Node.Events;
 
-/// <summary>The newest events, in memory: whoever follows the history of an SPM costs its LUN nothing.</summary>
+/// <summary>Caches the newest events, so that following the event log on the SPM causes no I/O.</summary>
 sealed class RecentEvents
 {
     const int Kept = 1000;
@@ -9,7 +9,7 @@ sealed class RecentEvents
     readonly Queue<PoolEvent> events = [];
     bool isWhole = true;
 
-    /// <summary>Everything on the LUN has been read.</summary>
+    /// <summary>The replay of the stored log has completed.</summary>
     public bool IsReady { get; set; }
 
     public void Add(PoolEvent happened)
@@ -25,7 +25,7 @@ sealed class RecentEvents
         }
     }
 
-    /// <returns>Null when older events belong to the answer, too, or may.</returns>
+    /// <returns>Null if the result may include events that are not cached.</returns>
     public IReadOnlyList<PoolEvent>? TryAnswer(EventsRequest asked)
     {
         lock (guard)

@@ -4,14 +4,14 @@ using Akka.Configuration;
 
 namespace OvirtSpm.Node.Events;
 
-/// <summary>The pool's history while this host is SPM: an actor system of its own, which ends when the next event finds another term.</summary>
+/// <summary>Writes the event log during one SPM term, in its own actor system. The first event after the term shuts it down.</summary>
 /// <remarks>
-/// One for each term: a write of the last one that still hangs in Akka's journal would hold up those of this one. The first in a process costs half a
-/// second of a processor, so it is made beside everything else, and a host that is never SPM has none.
+/// Each term has its own system, because a write of the previous term that hangs in Akka's journal would block new ones. The first system
+/// in a process takes 0.5 s of CPU time to start, so it starts in the background, and only on a host that becomes SPM.
 /// </remarks>
 sealed class TermHistory
 {
-    /// <summary>No log, no clock that ticks for nothing, and nothing that ends this process.</summary>
+    /// <summary>Disables logging and Akka's shutdown hooks, and slows the scheduler tick to save idle CPU time.</summary>
     internal static readonly Config Settings = ConfigurationFactory.ParseString($$"""
         akka.actor.provider = local
         akka.loggers = []
@@ -41,14 +41,14 @@ sealed class TermHistory
     public TermHistory(EventStore store) => starting = Task.Factory.StartNew(
         () =>
         {
-            // Here, where nobody needs the thread: a device that does not answer may take for ever to open.
+            // Open the store on this dedicated thread, because opening an unresponsive device can block indefinitely.
             store.Open();
             return ActorSystem.Create("history", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(Settings), new LunJournalSetup(store, [PoolEventSerializer.Number])));
         },
         CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>Writes events, one call after the other.</summary>
-    /// <returns>How many of them are written, the first ones first; whether others may be there all the same; and why they are not known to be.</returns>
+    /// <summary>Writes events. Calls must not overlap.</summary>
+    /// <returns>The number of leading events that were written, whether the others may have been written too, and the error.</returns>
     public async Task<(int Written, bool MayBeThere, Exception? Why)> WriteAsync(IReadOnlyList<PoolEvent> events)
     {
         if (await Task.WhenAny(starting, Task.Delay(Patience)) != starting)
@@ -59,21 +59,21 @@ sealed class TermHistory
         if (life is null || life.Ended.Task.IsCompleted)
         {
             var begun = life = new PoolHistory.Life();
-            // It reads everything again.
+            // The new actor replays the whole log, so it needs an empty cache.
             var read = recent = new RecentEvents();
             actor = system.ActorOf(Props.Create(() => new PoolHistory(begun, read)));
         }
         var batch = new PoolHistory.Batch(events);
         actor.Tell(batch);
         await Task.WhenAny(batch.AllDone.Task, life.Ended.Task);
-        // The fence says "not the leader" only before the first byte.
+        // NotLeader guarantees that the failed append wrote nothing.
         return (batch.Done, batch.HasBegun && life.Why is not Refusal { Code: RefusalCode.NotLeader }, batch.AllDone.Task.IsCompleted ? null : life.Why);
     }
 
-    /// <returns>Null when the LUN has to be read for the answer.</returns>
+    /// <returns>Null if the request cannot be served from the cache.</returns>
     public IReadOnlyList<PoolEvent>? TryAnswer(EventsRequest asked) => recent.TryAnswer(asked);
 
-    /// <summary>Waits for nothing: what is still being written may hang for as long as it likes.</summary>
+    /// <summary>Starts the shutdown without waiting, because a write in flight may hang indefinitely.</summary>
     public void End() => _ = starting.ContinueWith(static made => made.Result.Terminate(), TaskContinuationOptions.OnlyOnRanToCompletion);
 
     static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";

@@ -2,16 +2,18 @@ using OvirtSpm.Node.Events;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>Events on their way into the pool's history: written here while this host is SPM, else told to the one that is.</summary>
-/// <remarks>While there is no SPM they wait. Nothing waits for them, and nothing runs while there are none.</remarks>
-/// <param name="fence">Of the term that lasts; null when this host does not lead.</param>
-/// <param name="begin">The history of a term.</param>
+/// <summary>Queues events for the event log. They are written directly while this host is SPM, and sent to the SPM otherwise.</summary>
+/// <remarks>
+/// Events stay queued while there is no SPM. Callers never wait, and the background loop runs only while the queue is not empty.
+/// </remarks>
+/// <param name="fence">Returns the current term's fence; null if this host is not the SPM.</param>
+/// <param name="begin">Creates the log writer for a term.</param>
 sealed class HistoryQueue(
     HostIdentity self, Func<PoolFence?> fence, Func<LeaderRoute> leader, IEventNotices peers, Func<PoolFence, TermHistory> begin, TimeProvider clock) : IPoolHistory
 {
     public const int Most = 10_000;
 
-    /// <summary>Of the longest events these are less than the 64 KiB that a node takes in one request.</summary>
+    /// <summary>A batch of the longest events must fit in a node's request limit of 64 KiB.</summary>
     const int BatchSize = 10;
 
     const int LongestText = 500, LongestName = 100;
@@ -24,16 +26,16 @@ sealed class HistoryQueue(
     volatile Term? term;
     bool isRunning;
 
-    /// <summary>Told the kind of each event of this host.</summary>
+    /// <summary>Called with the kind of each event of this host.</summary>
     public Action<string> OnNoted { get; init; } = _ => { };
 
-    /// <summary>Told how many events are lost.</summary>
+    /// <summary>Called with the number of events that were dropped or may have been lost.</summary>
     public Action<int> OnDropped { get; init; } = _ => { };
 
-    /// <summary>Told why the history is not written, once until it is again.</summary>
+    /// <summary>Called with the error when the log cannot be written. Consecutive identical errors are reported once.</summary>
     public Action<string> OnProblem { get; init; } = _ => { };
 
-    /// <summary>Not on the LUN yet, the oldest first.</summary>
+    /// <summary>The events that are not stored yet, oldest first.</summary>
     public IReadOnlyList<PoolEvent> Waiting
     {
         get
@@ -51,7 +53,7 @@ sealed class HistoryQueue(
         Add([happened with { Number = null, Time = clock.GetUtcNow(), Host = self.Name, HostId = self.HostId }]);
     }
 
-    /// <summary>Events of another host.</summary>
+    /// <summary>Queues the events of another host.</summary>
     /// <returns>False when this host is not the SPM.</returns>
     public bool Take(EventNotice notice)
     {
@@ -63,7 +65,7 @@ sealed class HistoryQueue(
         return true;
     }
 
-    /// <returns>Null when the LUN has to be read for the answer.</returns>
+    /// <returns>Null if the request cannot be served from the cache.</returns>
     public IReadOnlyList<PoolEvent>? TryAnswer(EventsRequest asked) =>
         fence() is { } now && now.MayWrite() && term is { } known && known.Fence == now ? known.History.TryAnswer(asked) : null;
 
@@ -93,7 +95,7 @@ sealed class HistoryQueue(
         }
     }
 
-    /// <summary>Ends when the queue is empty.</summary>
+    /// <summary>Sends batches until the queue is empty.</summary>
     async Task RunAsync()
     {
         var (pause, problem) = (FirstPause, (string?)null);
@@ -121,7 +123,7 @@ sealed class HistoryQueue(
                 pause = FirstPause;
                 continue;
             }
-            // A host that becomes SPM writes at once what waited.
+            // Retry immediately if this host becomes SPM.
             await Task.WhenAny(Task.Delay(pause, clock), leading.Task);
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
         }
@@ -137,7 +139,7 @@ sealed class HistoryQueue(
         }
     }
 
-    /// <returns>How many have arrived, how many of the next ones may have and are not sent again, and what is wrong with the storage.</returns>
+    /// <returns>The number of events delivered, the number after those with an unknown outcome (not to be resent), and any error.</returns>
     async Task<(int Gone, int Lost, string? Why)> SendAsync(List<PoolEvent> batch)
     {
         try
@@ -160,12 +162,12 @@ sealed class HistoryQueue(
         catch (Exception failed)
         {
             Defects.Note(failed, "writing the event log");
-            // Whatever it is, it must not end the node, nor this loop.
+            // No failure of the event log may stop the node or this loop.
             return (0, batch.Count, $"{failed.GetType().Name}: {failed.Message}");
         }
     }
 
-    /// <summary>Each fits into a block, whatever people and other hosts call things.</summary>
+    /// <summary>Truncates the text fields, so that every event fits in one block.</summary>
     static PoolEvent Cut(PoolEvent happened) => happened with
     {
         Number = null, Kind = Short(happened.Kind, LongestName)!, Text = Short(happened.Text, LongestText)!, Host = Short(happened.Host, LongestName),

@@ -7,7 +7,9 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>One node: holds its host id, plays its role, keeps its volumes served, through every loss and return of the lease.</summary>
+/// <summary>
+/// The main loop of a node. It holds the host id, runs the SPM election, and keeps serving volumes when the host id is lost and reacquired.
+/// </summary>
 sealed class HostNode(Membership membership, LeaderState leader, IHostedPool volumes, GuestService guests, TimeProvider clock, ILogger log)
 {
     static readonly TimeSpan RejoinPause = TimeSpan.FromSeconds(1);
@@ -29,30 +31,30 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public PoolCounters Counters => volumes.Counters;
 
-    /// <summary>How hosts tell each other of a hand-over; without it every host finds out by looking.</summary>
+    /// <summary>Sends handover notices. If null, hosts detect a handover only by polling the lease.</summary>
     public IPeerNotices? Peers { get; init; }
 
-    /// <summary>What carries messages between hosts; null where nothing does.</summary>
+    /// <summary>The messaging between hosts; null if there is none.</summary>
     public IPeerMessages? Messages { get; init; }
 
     public HostHealth? Health { get; init; }
 
-    /// <summary>Who reaches whom over the network; without it an SPM keeps the role when nobody reaches it.</summary>
+    /// <summary>R32: network reachability. If null, an SPM keeps its role even when it is unreachable.</summary>
     public INetworkSight? Network { get => field ?? Messages; init; }
 
-    /// <summary>Follows the pool's space while this host is SPM.</summary>
+    /// <summary>Monitors the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 
     /// <summary>Null where guests open files themselves.</summary>
     public DataPathReply? DataPath { get; init; }
 
-    /// <summary>Told what happens to the pool.</summary>
+    /// <summary>The pool's event log.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
-    /// <summary>Where its API is; null where it has none.</summary>
+    /// <summary>The address of the node's API; null if it has none.</summary>
     public NodeAddress? Address { get; init; }
 
-    /// <summary>Ways to this node by which anybody may do everything.</summary>
+    /// <summary>Warnings about settings that allow full access without authentication.</summary>
     public IReadOnlyList<string> Openings { get; init; } = [];
 
     public LeaderState Leader => leader;
@@ -63,16 +65,16 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>Null where there is no address.</summary>
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
-    /// <summary>People on other machines; null where they are not answered.</summary>
+    /// <summary>Authenticates remote clients; null if they are not served.</summary>
     public AuthorityKeeper? People { get; init; }
 
-    /// <summary>R26.</summary>
+    /// <summary>R26: keeps this host from being SPM while it suspends.</summary>
     public SleepGate Sleep { get; init; } = new();
 
-    /// <summary>Who closes it; null when nobody does.</summary>
+    /// <summary>Closes <see cref="Sleep"/> before a suspend; null if suspends are not monitored.</summary>
     public SleepWatch? SleepWatch { get; init; }
 
-    /// <summary>The guests of a former life are watched again.</summary>
+    /// <summary>The guests that the previous node process watched have been restored.</summary>
     public bool HasGuests { get; private set; }
 
     public ILogger Log => log;
@@ -104,9 +106,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         }
     }
 
-    /// <summary>Runs until asked to stop; then hands the role over, gives the host id back and leaves active volumes marked.</summary>
-    /// <param name="joined">Told once, when the host id is held for the first time.</param>
-    /// <exception cref="Refusal">The host id or name is in use, or what is on the LUN cannot be believed.</exception>
+    /// <summary>
+    /// Runs until stopped. It then hands the role over and releases the host id, but leaves active volumes in the activation map.
+    /// </summary>
+    /// <param name="joined">Called once, when the host id is first acquired.</param>
+    /// <exception cref="Refusal">The host id or name is in use, or the data on the LUN is damaged.</exception>
     public async Task RunAsync(Action joined, CancellationToken stop)
     {
         try
@@ -115,7 +119,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         }
         finally
         {
-            // Also of one that is stopped before it holds its host id.
+            // This is needed even if the node stops before it has acquired its host id.
             await volumes.HangUpAsync();
         }
     }
@@ -126,7 +130,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         {
             return;
         }
-        // R21: every write of a former life has returned, so what it left armed may be disarmed; and one that does not fit is refused here.
+        // R21: all writes of the previous process have completed, so a watchdog that it left armed may be disarmed. An unsuitable watchdog
+        // is rejected here.
         if (membership.Guard.Watchdog.Prepare(membership.Ground.Timing) is { } unfit)
         {
             throw Refusal.Conflict(unfit);
@@ -148,7 +153,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         while (!stop.IsCancellationRequested)
         {
             await moves.RefuseMovedAsync();
-            // R11: before joining, too. A host that was confirmed dead may never get its host id back, and must not serve on meanwhile.
+            // R11: check before joining, too. A host that was confirmed dead may never regain its host id, and must stop serving its
+            // volumes.
             await volumes.DropUnmarkedAsync();
             try
             {
@@ -180,7 +186,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             }
             catch (IOException failed)
             {
-                // Entries too many keep extents from being freed and hurt nobody; the guests served here must not pay for it.
+                // Stale map entries only keep extents from being freed. That is no reason to stop serving this host's guests.
                 log.Warn($"volumes left active by a previous run of this node are not cleaned up yet: {failed.Message}");
             }
             catch (Refusal refusal)
@@ -194,7 +200,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                 await PauseAsync(RejoinPause, stop);
                 continue;
             }
-            // Without a guest's volume there is nothing to drop, and the SPM's part does not wait for storage that does not answer.
+            // Run this in the background, so that hung storage does not delay the SPM role. Without active volumes, there is nothing to
+            // drop.
             var dropping = DropUnmarkedAsync(stop).NoteDefects("closing unmarked volumes");
             if (first)
             {
@@ -207,7 +214,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         await guests.StopAsync();
     }
 
-    /// <summary>R11: until the map could be read and everything it does not name is closed; for as long as this life of the host id lasts.</summary>
+    /// <summary>
+    /// R11: closes the volumes that the activation map does not list. Retries until the map can be read or the node stops.
+    /// </summary>
     async Task DropUnmarkedAsync(CancellationToken stop)
     {
         while (!await volumes.DropUnmarkedAsync() && !stop.IsCancellationRequested)
@@ -216,8 +225,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         }
     }
 
-    /// <summary>An earlier process of this node may still have writes in the kernel: its lock ends when they have returned (R7).</summary>
-    /// <returns>False when asked to stop before that.</returns>
+    /// <summary>R7: waits for the lock of the previous node process, which the kernel holds until all its writes have completed.</summary>
+    /// <returns>False if the node is stopped while it waits.</returns>
     async Task<bool> TryLockHostIdAsync(CancellationToken stop)
     {
         var limit = membership.Ground.Timing.HostDead;
@@ -269,9 +278,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                 + "nothing new is activated until it is reacquired.");
             return;
         }
-        // Before the host id is given back: its map is another machine's then.
+        // Finish before releasing the host id, because its activation map may then pass to another machine.
         await clearing;
-        // A guest that writes without a pause would keep its writes from ever having returned all at once (R8).
+        // R8: close the volumes first. A guest that writes continuously would always have a write in flight.
         await volumes.CloseAsync();
         renewing.Cancel();
         await lost;
@@ -289,7 +298,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             }
             catch (Exception later) when (later is IOException or Refusal)
             {
-                // Tried again; renewals judge the storage.
+                // Retry in the next round. Lease renewals decide whether the storage has failed.
             }
             await (Reach?.LookAsync() ?? Task.CompletedTask);
             LookForHosts();

@@ -3,10 +3,10 @@ using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>A node's answers about hosts.</summary>
+/// <summary>Implements the host operations of the API.</summary>
 sealed class HostService(HostNode node) : IHostService
 {
-    /// <summary>How long a hand-over's caller waits to hear that the next SPM is there.</summary>
+    /// <summary>How long a handover request waits for the successor to acquire the lease.</summary>
     static readonly TimeSpan TakingLimit = TimeSpan.FromSeconds(5);
 
     Membership Membership => node.Membership;
@@ -21,7 +21,7 @@ sealed class HostService(HostNode node) : IHostService
         var to = request.To is { } wanted ? (await FindAsync(wanted))[0].Id : (int?)null;
         if (to == Membership.Identity.HostId)
         {
-            // What was asked for is so: whoever asks twice is not told that it failed.
+            // The requested host is already SPM. Report success, so that the request is idempotent.
             return new HandOverReply(Membership.Identity.Name, Membership.Identity.HostId, Membership.Identity.Name, Membership.Identity.HostId, 0);
         }
         var end = await role.HandOverAsync(to, request.Why ?? "handover requested");
@@ -61,7 +61,8 @@ sealed class HostService(HostNode node) : IHostService
         {
             throw Refusal.Invalid($"preference {request.Preference} is not between 0 and {HostRecord.MostPreference}.");
         }
-        // Before the wish is there: the role steps down for it by itself, and whoever asked should hear how that went.
+        // Hand over before setting maintenance. Otherwise the role loop would step down by itself, and the caller would not get the
+        // outcome.
         var handedOver = request.Maintenance is true ? await LeaveRoleAsync() : null;
         var before = Membership.Wishes;
         await Membership.WishAsync(new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
@@ -87,8 +88,8 @@ sealed class HostService(HostNode node) : IHostService
         return await pool.ConfirmDeadAsync(await FindAsync(host, orUnused: true), request.Name);
     }
 
-    /// <summary>Maintenance of the SPM begins with a hand-over; when nobody is ready it stays SPM, and goes on trying.</summary>
-    /// <returns>How that went; null when this host is not SPM.</returns>
+    /// <summary>Hands the role over before maintenance. If no host is ready, this one stays SPM, and the role loop retries.</summary>
+    /// <returns>A description of the outcome; null if this host is not the SPM.</returns>
     async Task<string?> LeaveRoleAsync()
     {
         if (node.SpmRole?.Term is null)

@@ -3,19 +3,19 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>A pool as one host uses it: its volumes here, and how this host leads it. What differs between the kinds of domain is behind this.</summary>
+/// <summary>The part of a node that depends on the storage kind: activating volumes on this host, and leading the pool.</summary>
 interface IHostedPool : ITakeover
 {
     PoolCounters Counters { get; }
 
     ILiveVolumes Layers { get; }
 
-    /// <summary>What this host answers by reading the storage, without the SPM.</summary>
+    /// <summary>The handlers of read-only requests, which this host serves without the SPM.</summary>
     RequestHandlers Reading { get; }
 
     IReadOnlyList<ActiveVolumeReply> Active { get; }
 
-    /// <summary>What is wrong or weak with the storage, as this host sees it.</summary>
+    /// <summary>Problems with the storage, as seen from this host.</summary>
     IEnumerable<WarningReply> Warnings { get; }
 
     /// <summary>A warning for each fragmented disk that this host writes to. The SPM reports those of the whole domain instead.</summary>
@@ -24,44 +24,48 @@ interface IHostedPool : ITakeover
     /// <summary>The domain's multipath devices; null where paths are not monitored.</summary>
     IReadOnlyList<MultipathReply>? Multipaths => null;
 
-    /// <summary>Asked once for each term.</summary>
+    /// <summary>Creates the pool that serves requests on the SPM. Called once per term.</summary>
     ILeadingPool PoolOf(ITerm term);
 
-    /// <summary>What an earlier life of this node served goes on; before a host id is held, since guests wait.</summary>
+    /// <summary>
+    /// Resumes serving the volumes of the previous node process. It runs before the host id is acquired, because guests are waiting.
+    /// </summary>
     Task RestoreAsync();
 
-    /// <summary>R11: ends the use of volumes that are not this host's any more.</summary>
-    /// <returns>False when it could not be read which these are.</returns>
+    /// <summary>R11: stops serving the volumes that have been cleared from this host's activation map.</summary>
+    /// <returns>False if the map could not be read.</returns>
     Task<bool> DropUnmarkedAsync();
 
-    /// <summary>The host id is held: what its former life left is this one's now.</summary>
-    /// <returns>What was found, for people.</returns>
-    /// <exception cref="Refusal">It belongs to another machine: the host id is not this host's to use.</exception>
-    /// <exception cref="IOException">The storage failed; tried again with <see cref="TendAsync"/>.</exception>
+    /// <summary>Takes over the activations that the previous generation left. Called after the host id has been acquired.</summary>
+    /// <returns>Log messages about what was found.</returns>
+    /// <exception cref="Refusal">The activations belong to another machine, so this host must not use the host id.</exception>
+    /// <exception cref="IOException">The storage failed. <see cref="TendAsync"/> retries.</exception>
     Task<IReadOnlyList<string>> AdoptAsync(ulong generation);
 
-    /// <summary>Every few seconds while the host id is held: what could not be done at once.</summary>
+    /// <summary>Retries deferred cleanup. Called every few seconds while the host id is held.</summary>
     Task TendAsync(ulong generation);
 
-    /// <summary>Guests end, or wait for the next life: no write of theirs goes through this process any more.</summary>
+    /// <summary>
+    /// Stops all guest writes through this process. Volumes that the kernel maps, and files that guests open directly, stay usable.
+    /// </summary>
     Task CloseAsync();
 
-    /// <summary>The process ends.</summary>
+    /// <summary>Closes any remaining exports. Called last, when the node process is about to exit.</summary>
     Task HangUpAsync();
 
-    /// <summary>R23: does what this process writes lie where it was when it started? One caller at a time.</summary>
-    /// <returns>What is wrong, for people; null when all is as it was.</returns>
+    /// <summary>R23: checks that the special volumes have not moved since this process started. Calls must not overlap.</summary>
+    /// <returns>A description of what has moved; null if nothing has.</returns>
     /// <exception cref="IOException">The storage failed.</exception>
     Task<string?> LookForMoveAsync();
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive);
 
-    /// <param name="force">Also when a guest has it open.</param>
+    /// <param name="force">Deactivate the volume even if a guest has it open.</param>
     Task<VolumeReply> DeactivateAsync(string reference, bool force);
 
     Task<bool> IsActiveHereAsync(string reference);
 
-    /// <summary>Asked by a person of the host that has the volume active.</summary>
+    /// <summary>Serves a user's request to extend a volume that is active on this host.</summary>
     Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes);
 }

@@ -3,8 +3,8 @@ using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>Where another host's SPM answers, by the last look at the lease and by the host records.</summary>
-/// <param name="address">This node's own; null where it has none.</param>
+/// <summary>Locates a remote SPM from the last poll of the lease and the host records.</summary>
+/// <param name="address">This node's address; null if it has none.</param>
 sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress? address)
 {
     HostIdentity Self => membership.Identity;
@@ -44,18 +44,18 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
                 ? new LeaderRoute.Nobody(
                     objection.Silence is { } why ? SilenceOf(seen, record).Describe(why) : objection.Message, Soon: true)
                 : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
-            // A node that was started here again under another host id has its former life's address.
+            // A node that restarts under another host id has the same address as its previous process.
             _ when IsThisMachine(record) => new LeaderRoute.Nobody(
                 $"the SPM was {KnownHost.Call(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),
             _ => new LeaderRoute.Nobody(OutOfReach(record)),
         };
     }
 
-    /// <summary>What is known in case that SPM does not answer; null when this host is the SPM, or there is none.</summary>
+    /// <summary>Details for the error message if the SPM does not respond; null if this host is the SPM, or there is none.</summary>
     public SpmSilence? SilenceOf(LeaderView? seen) =>
         seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId ? SilenceOf(seen, membership.RecordOf(seen.OwnerId, seen.Generation)) : null;
 
-    /// <summary>Why nothing that is sent from here to the SPM arrives there; null when it may.</summary>
+    /// <summary>Explains why the SPM's advertised address cannot work from this host; null if it may work.</summary>
     public string? Problem(LeaderView? seen) =>
         seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId
         && membership.RecordOf(seen.OwnerId, seen.Generation) is { Url.Length: > 0 } record

@@ -1,17 +1,19 @@
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>R23: ends the renewals of a node when somebody moves the special volumes, with pvmove for example.</summary>
+/// <summary>R23: stops a node's renewals when the special volumes are moved, for example by pvmove.</summary>
 /// <remarks>
-/// This process knows where they were when it started. Once they lie elsewhere, that place belongs to the next volume that grows, and a
-/// renewal would land in a guest's disk. What the other hosts write, such as the loss of an entry in our activation map, is not seen any more
-/// either. So the node has to end; its next life finds the new place.
+/// The process uses the locations that it found at startup. After a move, those extents can be allocated to any volume, so a renewal could
+/// overwrite guest data. The node would also miss the writes of other hosts, such as the clearing of its map entries. It must therefore
+/// exit, and finds the new locations after a restart.
 /// </remarks>
-/// <param name="isLeading">An SPM reads the headers every second, and its term ends when extents have moved (R22): it need not look here, too.</param>
+/// <param name="isLeading">
+/// An SPM skips the check: it reads the headers every second, and its term ends if extents have moved (R22).
+/// </param>
 sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider clock, Func<bool> isLeading)
 {
     string? moved;
 
-    /// <exception cref="Refusal">They lie elsewhere.</exception>
+    /// <exception cref="Refusal">The special volumes have moved.</exception>
     public async Task RefuseMovedAsync()
     {
         if ((moved ??= await LookAsync()) is not null)
@@ -21,13 +23,13 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
         }
     }
 
-    /// <summary>Renews until that ends, or until the volumes lie elsewhere: then nothing more may be written.</summary>
+    /// <summary>Renews the host id until the renewals end or the special volumes move. After a move, nothing may be written.</summary>
     public async Task<LeaseLost> RenewAsync(LeaseKeeper keeper, CancellationTokenSource renewing)
     {
         var ended = keeper.RunAsync(renewing.Token);
         while (true)
         {
-            // Twice for each renewal. Storage that does not answer must not hide that the host id is lost.
+            // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.
             var look = isLeading() ? Task.FromResult<string?>(null) : LookAsync();
             if (await Task.WhenAny(ended, look) == ended)
             {
@@ -54,7 +56,7 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
         }
         catch (IOException)
         {
-            // Renewals judge the storage.
+            // Lease renewals decide whether the storage has failed.
             return null;
         }
     }

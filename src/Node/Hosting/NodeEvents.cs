@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>A node's answers about the pool's history: from memory while it is SPM, else from the LUN.</summary>
-/// <param name="queue">Events on their way; null where none are kept.</param>
+/// <summary>Serves event log queries: from the SPM's cache if possible, and from the LUN otherwise.</summary>
+/// <param name="queue">The events that are not stored yet; null if the node records none.</param>
 sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider clock)
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -18,7 +18,7 @@ sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider c
 
     public async Task<IReadOnlyList<PoolEvent>> AnswerAsync(EventsRequest asked)
     {
-        // What this host could not tell anybody yet is what people ask for while there is no SPM.
+        // Include the queued events: while there is no SPM, they are the ones that operators need.
         var waiting = queue?.Waiting ?? [];
         if (queue?.TryAnswer(asked) is { } recent)
         {
@@ -46,12 +46,12 @@ sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider c
         }
     }
 
-    /// <summary>One read for all who ask meanwhile: a device that does not answer must not gather them.</summary>
+    /// <summary>Concurrent callers share one read, so that reads do not pile up on an unresponsive device.</summary>
     Task<IReadOnlyList<PoolEvent>> ReadAsync()
     {
         lock (guard)
         {
-            // The first look opens the device once more, which takes as long as that takes to answer.
+            // Use another thread: the first read reopens the device, which can block.
             return reading = reading.IsCompleted ? Task.Run(lun.ReadAsync) : reading;
         }
     }

@@ -6,7 +6,7 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>A node's answers to its API.</summary>
+/// <summary>Implements the API for the node of a shared domain.</summary>
 sealed class NodeService : INodeService
 {
     readonly HostNode node;
@@ -19,10 +19,10 @@ sealed class NodeService : INodeService
 
     readonly PoolHooks hooks;
 
-    /// <param name="refused">Space that this host's guests asked for and did not get.</param>
-    /// <param name="ids">For work whose caller numbers nothing.</param>
-    /// <param name="history">Events on their way; null where none are kept.</param>
-    /// <param name="hooks">Told of what this node changes; null where nobody is.</param>
+    /// <param name="refused">The extends that were refused to this host's guests.</param>
+    /// <param name="ids">Generates ids for requests that have none.</param>
+    /// <param name="history">The queue for the event log; null if the node records no events.</param>
+    /// <param name="hooks">The hooks to run around changes; null for none.</param>
     /// <param name="guestOperations">Creates the guest services, which send their own requests through this instance.</param>
     public NodeService(
         HostNode node, GrowthRefusals? refused, Func<string> metrics, RequestIds ids, HistoryQueue? history = null, PoolHooks? hooks = null,
@@ -36,7 +36,7 @@ sealed class NodeService : INodeService
         Hosts = new HostService(node);
         reading = node.Volumes.Reading
             .On((EventsRequest asked) => events.AnswerAsync(asked))
-            // Strangers may ask this: they do not make the node read.
+            // This route needs no authentication, so serve it from memory, without I/O.
             .On((AuthorityRequest _) => Task.FromResult(node.People?.Trusted ?? throw Refusal.Unavailable(
                 "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
         GuestOperations = guestOperations?.Invoke(this);
@@ -100,7 +100,7 @@ sealed class NodeService : INodeService
         return node.Membership.Keeper?.Hosts.Snapshot() is { Count: > 0 } table
             ? [.. table.Where(host => host.Generation > 0 && !node.Membership.IsForgotten(host))
                 .Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
-            // Before it has joined this host has watched nobody: it tells who stands on the LUN, and judges no one but itself.
+            // Before joining, this host has observed no renewals. List the held host ids, with an unknown state for all but its own.
             : [.. (await HostWatch.HeldAsync(Ground)).Where(holder => holder.IsBelieved).Select(holder => Describe(
                 holder.HostId, $"{holder.Lease!.Resource}", holder.Lease.OwnerGeneration, holder.HostId == own && node.Membership.IsValid ? HostState.Live : HostState.Unknown, TimeSpan.Zero))];
     }
@@ -114,7 +114,7 @@ sealed class NodeService : INodeService
             record?.Watchdog.ToString().ToLowerInvariant(), record?.Build, record?.Preference ?? 0, record?.Maintenance ?? false,
             record is not null || state is HostState.Free ? "node"
                 : !HostIdentity.IsLeaseName(leaseName) ? "other"
-                // Whoever joins is done, or writes again, within 2 T.
+                // A joining host finishes or writes again within 2 T.
                 : unchanged > Ground.Timing.JoinFree + Ground.Timing.IoTimeout ? "left" : "joining",
             node.Messages?.Reaches.TryGetValue(id, out var reached) == true ? reached : null, node.Messages?.TlsOf(id, generation));
     }

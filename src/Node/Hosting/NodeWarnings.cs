@@ -4,13 +4,13 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>What is wrong or weak with a node and the pool as it sees it, and how bad each is.</summary>
+/// <summary>Collects the warnings about a node and its pool, each with a severity.</summary>
 static class NodeWarnings
 {
     const string Bad = WarningReply.Bad, Care = WarningReply.Care, Note = WarningReply.Note;
 
-    /// <param name="refused">What this host's guests did not get.</param>
-    /// <param name="space">The SPM's.</param>
+    /// <param name="refused">The extends that were refused to this host's guests.</param>
+    /// <param name="space">The pool's space; null unless this node is the SPM.</param>
     public static IReadOnlyList<WarningReply> Of(
         HostNode node, GrowthRefusals? refused, PoolSpace? space, IEnumerable<WarningReply> ofAttachments)
     {
@@ -54,7 +54,7 @@ static class NodeWarnings
         foreach (var (asked, watch) in node.Guests.Watches())
         {
             Add(Care, watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null);
-            // An overlay on a volume that was activated read-only takes nothing out of the pool.
+            // An overlay on a read-only volume is harmless: the guest's writes were never meant to reach the pool.
             foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
                 .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))
             {

@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>Says on which hosts a volume is active, to somebody who asked another one.</summary>
+/// <summary>Builds the error for a volume that is not active on this host, naming the hosts where it is.</summary>
 static class NotHere
 {
     public static async Task<Refusal> RefusalAsync(Membership membership, VolumeInfo volume, IEnumerable<int> hosts)

@@ -2,22 +2,21 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>Notices that other machines use the pool and cannot reach this node.</summary>
+/// <summary>Detects that other machines in the pool cannot use this node's advertised address.</summary>
 /// <remarks>
-/// On one machine loopback is right, and the safest there is. With a second machine it is a mistake that shows late: as long as this
-/// host is no SPM, everything seems to work.
+/// Loopback is the safest choice for a single machine. With a second machine, the mistake would go unnoticed until this host becomes SPM.
 /// </remarks>
 sealed class Reachability(Membership membership, NodeAddress address, ILogger log)
 {
     string? told;
 
-    /// <summary>For people; null while no other host is the worse for it.</summary>
+    /// <summary>A warning for the operator; null if no other host is affected.</summary>
     public string? Problem
     {
         get
         {
             var others = Others.Select(host => membership.RecordOf(host.Id, host.Generation)).OfType<HostRecord>().Where(record => record.Url.Length > 0).ToList();
-            // Two that live cannot have one address, unless each of them is alone with it.
+            // Two live nodes can share an address only if it is local to each of their machines.
             var alike = others.Find(record => record.Url == address.Url);
             if (NodeAddress.IsForOwnHostOnly(address.Url))
             {
@@ -36,19 +35,19 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
     IEnumerable<HostView> Others =>
         (membership.Keeper?.Hosts.Snapshot() ?? []).Where(host => host.Id != membership.Identity.HostId && host.State == HostState.Live);
 
-    /// <summary>Writes to the log when it begins and when it is over.</summary>
+    /// <summary>Logs the problem when it appears and when it is resolved.</summary>
     public async Task LookAsync()
     {
         if (Others.Any(host => membership.RecordOf(host.Id, host.Generation) is null))
         {
-            // An SPM reads them when it is asked for something that needs them; this one may never be asked.
+            // An SPM reads the host records on demand, but an unreachable one may never get a request that needs them.
             try
             {
                 await membership.RefreshRecordsAsync();
             }
             catch (IOException)
             {
-                // Who has no record then is not judged; the next look may read it.
+                // Hosts without a known record are ignored until the next check.
             }
         }
         var now = Problem;

@@ -1,13 +1,13 @@
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>Tells the history of hosts that died, and that are back, as the SPM sees them.</summary>
+/// <summary>Records an event when the SPM sees a host die or return.</summary>
 sealed class SeenHosts(IPoolHistory history)
 {
     readonly HashSet<int> lost = [];
     bool hasLooked;
 
-    /// <summary>Called now and then while this host is SPM.</summary>
-    /// <param name="name">What people call a host.</param>
+    /// <summary>Called periodically while this host is SPM.</summary>
+    /// <param name="name">Returns a host's display name.</param>
     public void Look(IEnumerable<HostView> hosts, Func<HostView, string> name)
     {
         foreach (var host in hosts)
@@ -25,11 +25,11 @@ sealed class SeenHosts(IPoolHistory history)
                 history.Note(PoolEvent.Of(EventKind.HostBack, $"{name(host)} is back"));
             }
         }
-        // What was dead before this term is no news.
+        // Hosts that were already dead at the first check of the term are not reported.
         hasLooked = true;
     }
 
-    /// <summary>This host leads no more.</summary>
+    /// <summary>Resets the state when this host is not the SPM.</summary>
     public void Forget()
     {
         lost.Clear();

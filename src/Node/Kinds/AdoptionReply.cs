@@ -1,12 +1,12 @@
 namespace OvirtSpm.Node.Kinds;
 
 /// <summary>What <c>spm domain adopt --json</c> prints.</summary>
-/// <param name="Adopted">It may be led by nodes of ours.</param>
-/// <param name="Written">This command made it so.</param>
-/// <param name="OffsetBytes">Where the volume <c>spm</c> would lie on the LUN; null when nothing is to be done.</param>
-/// <param name="Tags">Tags that the volume group would get, beside the epoch's.</param>
-/// <param name="InTheWay">Host ids and leases that are held: while they are, the domain cannot be adopted.</param>
-/// <param name="Files">Of a domain on files: what would be added below its directory.</param>
+/// <param name="Adopted">An ovirt-spm node may become the domain's SPM.</param>
+/// <param name="Written">This command performed the adoption.</param>
+/// <param name="OffsetBytes">The planned offset of the <c>spm</c> volume on the LUN; null if there is nothing to do.</param>
+/// <param name="Tags">The tags that would be added to the volume group, in addition to the epoch tag.</param>
+/// <param name="InTheWay">The held host ids and leases that prevent the adoption.</param>
+/// <param name="Files">For a file domain: the files that would be added to its directory.</param>
 sealed record AdoptionReply(
     string Domain, bool Adopted, bool Written, ulong? Epoch = null, uint? Seqno = null, long? OffsetBytes = null, IReadOnlyList<string>? Tags = null,
     IReadOnlyList<string>? Notes = null, IReadOnlyList<string>? InTheWay = null, IReadOnlyList<string>? Files = null);

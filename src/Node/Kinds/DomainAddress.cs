@@ -11,7 +11,7 @@ sealed record DomainAddress(string Given, int? SectorSize = null, IReadOnlyList<
     public static string FullName(string given) => given.StartsWith(WwidPrefix, StringComparison.Ordinal) ? given : Path.GetFullPath(given);
 
     /// <summary>For commands that need a LUN.</summary>
-    /// <param name="why">Continues "a file domain", and says what to do instead.</param>
+    /// <param name="why">Completes the sentence "a file domain …", and names an alternative.</param>
     /// <exception cref="Refusal">It is a directory.</exception>
     public static void RefuseDirectory(string given, string why)
     {

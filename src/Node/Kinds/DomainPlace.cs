@@ -6,7 +6,7 @@ namespace OvirtSpm.Node.Kinds;
 /// <summary>A domain that has been located but not opened, and the ways to open it.</summary>
 abstract class DomainPlace
 {
-    /// <summary>The place of findings about a domain that needs no watchdog.</summary>
+    /// <summary>The <c>Place</c> of findings about a file domain, which needs no watchdog.</summary>
     public const string DirectoryFinding = "directory";
 
     public abstract string Path { get; }

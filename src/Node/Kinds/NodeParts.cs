@@ -11,10 +11,10 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Node.Kinds;
 
-/// <summary>What a node has whatever its volumes lie on; the kind of its domain adds the rest.</summary>
+/// <summary>The components of a node that are independent of the storage kind.</summary>
 /// <param name="Sockets">Directory of the sockets that guests and tools open.</param>
-/// <param name="GuestGroup">May open them; null: only this node's user.</param>
-/// <param name="Leader">Where the SPM is, by the last look.</param>
+/// <param name="GuestGroup">The group that may open the sockets; null allows only this node's user.</param>
+/// <param name="Leader">Locates the SPM from the last poll of the lease.</param>
 sealed record NodeParts(
     NodeOptions Options, Membership Membership, HostHealth Health, PeerMessages Peers, NodeMetrics Metrics, HistoryQueue History, string Sockets, SocketGroup? GuestGroup,
     Func<LeaderRoute> Leader, ILogger Log)
@@ -36,10 +36,10 @@ sealed record NodeParts(
 }
 
 /// <summary>What a kind of domain adds to a node.</summary>
-/// <param name="Refusals">Space that guests asked for and did not get; null where they need not ask.</param>
+/// <param name="Refusals">The extends that were refused to guests; null if the storage needs no extends.</param>
 sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals? Refusals)
 {
-    /// <summary>Follows the pool's space while this host is SPM.</summary>
+    /// <summary>Monitors the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 
     /// <summary>Loops that run until the node has stopped.</summary>
@@ -54,6 +54,8 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
     /// <summary>Null where guests open files themselves.</summary>
     public DataPathReply? DataPath { get; init; }
 
-    /// <summary>Runs beside the node: sees to writes that wait when the node does not; null where none do.</summary>
+    /// <summary>
+    /// Starts the guard process, which fails held writes if the node dies or stalls (R31). Returns null if none is needed.
+    /// </summary>
     public Func<IDisposable?> Guard { get; init; } = () => null;
 }

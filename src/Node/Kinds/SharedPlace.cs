@@ -68,7 +68,7 @@ abstract class SharedPlace : DomainPlace
         });
     }
 
-    /// <summary>Acts as a host of the pool that holds a host id, and nothing else.</summary>
+    /// <summary>Runs an action under an offline host id, without the SPM lease.</summary>
     public async Task<T> AsOfflineHostAsync<T>(Func<IControlArea, Membership, Task<T>> act, CancellationToken stop)
     {
         using var area = await OpenControlAreaAsync(readOnly: false);

@@ -1,14 +1,14 @@
 namespace OvirtSpm.Node.LeaseService;
 
-/// <summary>What to do with a command, by the time its lease has left. All from T.</summary>
+/// <summary>Decides from a lease's remaining time when to stop the command that runs under it. All times derive from T.</summary>
 /// <remarks>
-/// <code>
-/// last renewal                                          margin
-/// 0          5 T         SIGTERM: two renewals failed      3 T
-///            7 T         SIGKILL                             T
-///            7.5 T       the kernel kills this program     T/2     it may be stopped; the command dies with it
-///            8 T         somebody else may begin             0
-/// </code>
+/// Counted from the last renewal:
+/// <list type="bullet">
+/// <item>5 T (margin 3 T): two renewals have failed; the command gets SIGTERM.</item>
+/// <item>7 T (margin T): the command gets SIGKILL.</item>
+/// <item>7.5 T (margin T/2): the kernel kills this process, even if it is stopped, and the command dies with it.</item>
+/// <item>8 T (margin 0): the lease expires.</item>
+/// </list>
 /// </remarks>
 static class HoldPlan
 {
@@ -18,13 +18,13 @@ static class HoldPlan
 
     public static TimeSpan EndOurselvesAt(TimeSpan ioTimeout) => ioTimeout / 2;
 
-    /// <summary>What SIGTERM gives it at most, also when the lease recovers meanwhile.</summary>
+    /// <summary>The longest time from SIGTERM to SIGKILL. It applies even if the lease recovers in between.</summary>
     public static TimeSpan Grace(TimeSpan ioTimeout) => TerminateAt(ioTimeout) - KillAt(ioTimeout);
 
     public static HoldStep Decide(TimeSpan margin, TimeSpan ioTimeout) =>
         margin <= KillAt(ioTimeout) ? HoldStep.Kill : margin <= TerminateAt(ioTimeout) ? HoldStep.Terminate : HoldStep.GoOn;
 
-    /// <summary>How long nothing else can be due.</summary>
+    /// <summary>The delay until the next check: the time until the next step is due, clamped to between 10 and 500 ms.</summary>
     public static TimeSpan NextLook(TimeSpan margin, TimeSpan ioTimeout)
     {
         var due = Decide(margin, ioTimeout) == HoldStep.GoOn ? TerminateAt(ioTimeout) : KillAt(ioTimeout);

@@ -1,14 +1,14 @@
 namespace OvirtSpm.Node.LeaseService;
 
-/// <summary>Keeps a command to its lease: it ends in time when the lease is lost.</summary>
+/// <summary>Supervises a command that runs under a lease, and stops it before the lease expires.</summary>
 sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvider clock, Action<string> say)
 {
     static readonly TimeSpan KillAgain = TimeSpan.FromMilliseconds(50);
 
     long? terminatedAt;
 
-    /// <param name="stop">Somebody asks the command to end; its lease is kept until it did.</param>
-    /// <returns>The command's exit code; null when the lease was lost and the command was ended for it.</returns>
+    /// <param name="stop">Sends SIGTERM to the command. The lease is held until the command has exited.</param>
+    /// <returns>The command's exit code; null if it was stopped because the lease could not be kept.</returns>
     public async Task<int?> RunAsync(CancellationToken stop)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -17,12 +17,12 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
         var asked = false;
         while (!command.Exited.IsCompleted)
         {
-            // The margin is read at each look and never remembered: a machine that slept finds it negative.
+            // Never cache the margin: after a suspend, it may already be negative.
             var margin = lease.Margin is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero;
             var step = lease.Lost.IsCompleted || GraceIsOver() ? HoldStep.Kill : HoldPlan.Decide(margin, lease.IoTimeout);
             if (step == HoldStep.Kill)
             {
-                // Before anything is said: a reader that does not read would hold it up.
+                // Kill before printing, because writing to a full pipe would block.
                 command.Kill();
                 if (!lost)
                 {
@@ -31,7 +31,7 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
                 }
                 while (!command.Exited.IsCompleted)
                 {
-                    // What it started while it was being killed.
+                    // Also kill the processes that it forked in the meantime.
                     command.Kill();
                     await Task.WhenAny(command.Exited, Task.Delay(KillAgain, clock));
                 }
@@ -56,7 +56,8 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
             var look = Task.Delay(HoldPlan.NextLook(margin, lease.IoTimeout), clock);
             await (asked ? Task.WhenAny(command.Exited, lease.Lost, look) : Task.WhenAny(command.Exited, lease.Lost, look, ended.Task));
         }
-        // When nobody knows whether all of it has ended, that is what is said, also after a loss: the lease must not be given back then (R8).
+        // R8: this throws if some of its processes may still be running, even after the lease was lost. The lease must then not be
+        // released.
         var code = await command.Exited;
         return lost ? null : code;
     }

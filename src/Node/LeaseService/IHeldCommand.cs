@@ -6,13 +6,15 @@ interface IHeldCommand
     /// <summary>Its exit code; 128 + n when signal n ended it.</summary>
     Task<int> Exited { get; }
 
-    /// <summary>SIGTERM to all of its group.</summary>
+    /// <summary>Sends SIGTERM to its process group.</summary>
     void Terminate();
 
-    /// <summary>SIGKILL to all of its group and to whatever else it started that can be found.</summary>
+    /// <summary>Sends SIGKILL to its process group, and to all other descendants that can be found.</summary>
     void Kill();
 
-    /// <summary>The kernel ends this program, and the command with it, at this time of the boot clock, unless it is put off again: also
-    /// when this program is stopped (SIGSTOP) and can do nothing.</summary>
+    /// <summary>
+    /// Sets the boot clock time at which the kernel kills this process, and the command with it. A later call postpones that. The timer
+    /// fires even if this process is stopped (SIGSTOP).
+    /// </summary>
     void EndUnlessPutOff(TimeSpan at);
 }

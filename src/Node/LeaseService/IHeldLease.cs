@@ -5,22 +5,22 @@ interface IHeldLease
 {
     string Name { get; }
 
-    /// <summary>Grows with every change of hands: a fencing token for what the holder writes elsewhere.</summary>
+    /// <summary>Increases with every change of owner, so the holder can use it as a fencing token in other systems.</summary>
     ulong Version { get; }
 
-    /// <summary>T of the host id under which it is held.</summary>
+    /// <summary>The I/O timeout T of the host id under which the lease is held.</summary>
     TimeSpan IoTimeout { get; }
 
-    /// <summary>Time left until somebody else may have it, if nothing were renewed any more.</summary>
+    /// <summary>The time until the lease expires if no further renewal succeeds.</summary>
     TimeSpan Margin { get; }
 
-    /// <summary>When that is, as time since boot on the boot clock; negative when it is lost.</summary>
+    /// <summary>The expiry time on the boot clock; negative if the lease is lost.</summary>
     TimeSpan ExpiresAt { get; }
 
-    /// <summary>Completes with the reason when it cannot be renewed any more, whatever the margin was.</summary>
+    /// <summary>Completes with the reason when the lease can no longer be renewed, regardless of the remaining margin.</summary>
     Task<string> Lost { get; }
 
-    /// <summary>Gives it back. Only when nothing works under it any more (R8).</summary>
-    /// <returns>Null when others can have it at once, otherwise why they must wait.</returns>
+    /// <summary>Releases the lease. All work under it must have stopped (R8).</summary>
+    /// <returns>Null if other hosts can acquire it immediately; otherwise why they must wait.</returns>
     Task<string?> ReleaseAsync();
 }

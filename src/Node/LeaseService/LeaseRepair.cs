@@ -2,19 +2,20 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Node.LeaseService;
 
-/// <summary>R29: sectors of one lease that cannot be believed, and what may be written over them once their hosts are proven free or dead.</summary>
+/// <summary>R29: finds the damaged sectors of a lease, and rewrites them once their hosts are proven free or dead.</summary>
 /// <remarks>
-/// While such a sector stands there nobody can take the lease, we and sanlock alike, so nothing changes between the look and the write.
-/// A vote that is wiped may have been the only copy of a decision; but whoever learned of it wrote the leader, and its host cannot learn
-/// any more. A new leader says free, in the highest version that any vote knows: versions never go back.
+/// Neither ovirt-spm nor sanlock can acquire a lease with a damaged sector, so its state cannot change between the check and the write. An
+/// erased vote may have been the only record of a Paxos decision. That is safe: any host that learned the decision has written the leader
+/// record, and the vote's own host is gone. A new leader record is free and has the highest version of any vote, so versions never
+/// decrease.
 /// </remarks>
 sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, string name, TimeProvider bootClock)
 {
-    /// <param name="Hosts">Whose end must be proven before.</param>
+    /// <param name="Hosts">The hosts that must be proven free or dead before the repair.</param>
     public sealed record Fault(string Where, RecordError Error, long OffsetBytes, IReadOnlyList<int> Hosts, byte[] Before, byte[] After);
 
-    /// <summary>Reads only.</summary>
-    /// <exception cref="Refusal">What lies there is not damage but somebody else's.</exception>
+    /// <summary>Lists the damaged sectors. Writes nothing.</summary>
+    /// <exception cref="Refusal">The area belongs to another lease, or its damage cannot be repaired.</exception>
     public async Task<IReadOnlyList<Fault>> FindAsync()
     {
         var geometry = ground.Geometry;
@@ -33,7 +34,8 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
                 break;
             case RecordError.WrongChecksum or RecordError.WrongMagic:
                 var version = view.Votes.Where(vote => vote.Error == RecordError.None).Select(vote => vote.Vote.LeaseVersion).DefaultIfEmpty().Max();
-                // The owner voted for itself in the leader's version or the one before a ballot that goes on; a sharer says so in its sector.
+                // Find all possible holders. The owner voted in the highest version, or in the one before if a ballot is in progress. A
+                // shared holder is marked in its own sector.
                 int[] hosts = [.. view.Votes.Where(vote => vote.Error != RecordError.None || vote.Mode.IsShared || vote.Vote.LeaseVersion + 1 >= version).Select(vote => vote.HostId)];
                 faults.Add(Of("leader", view.LeaderError, 0, hosts, ResourceFormat.FreeLeader(geometry, ground.Lockspace, name, version)));
                 break;
@@ -46,7 +48,7 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
             new(where, error, at, hosts, image[(int)at..((int)at + geometry.SectorSize)], after);
     }
 
-    /// <summary>Who of these holds its host id now.</summary>
+    /// <summary>Returns those of the hosts whose host id is held or unreadable.</summary>
     public async Task<IReadOnlyList<HostHolder>> HoldersAsync(IReadOnlyList<int> hosts)
     {
         var size = ground.SectorSize;
@@ -64,10 +66,10 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
         return held;
     }
 
-    /// <summary>Proves the end of everybody concerned, then writes, each sector only while it is what was found.</summary>
+    /// <summary>Proves that all affected hosts are gone, then rewrites each sector if it has not changed since it was found.</summary>
     /// <param name="wait">Watch hosts that hold their id until they are proven dead, instead of refusing.</param>
-    /// <param name="self">Our own host id: whoever had it before is over, or we had not got it (R7).</param>
-    /// <param name="mayWrite">Our host id holds.</param>
+    /// <param name="self">This command's host id. Its previous holder is gone, or it could not have been acquired (R7).</param>
+    /// <param name="mayWrite">Returns whether this command still holds its host id.</param>
     public async Task WriteAsync(IReadOnlyList<Fault> faults, bool wait, int self, Func<bool> mayWrite, CancellationToken stop)
     {
         var held = await HoldersAsync([.. faults.SelectMany(fault => fault.Hosts).Where(host => host != self).Distinct()]);

@@ -4,15 +4,17 @@ using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Node.LeaseService;
 
-/// <summary>A named lease held under a host id of its own (240 to 249), beside whatever node runs on this machine (R7, R20).</summary>
+/// <summary>
+/// A named lease that is held under an offline host id (240 to 249), independently of any node on this machine (R7, R20).
+/// </summary>
 /// <remarks>
-/// Not under the node's host id: two processes must not share one, and the next life of the node would void what the command holds.
-/// The price: these ids have T = 1 s, so storage that is away for 5 s ends the command, and a pool has ten such leases at a time. Holding through
-/// a node's API would avoid it, if the node waited for the commands when it ends.
+/// The node's host id is not used, because two processes must not share one, and a restart of the node would invalidate the lease. Offline
+/// ids have T = 1 s, so a storage outage of 5 s stops the command, and a pool supports only ten such leases at a time. Holding the lease
+/// through the node's API would avoid both limits, but a stopping node would have to wait for the commands.
 /// </remarks>
 sealed class OfflineLease : IHeldLease, IAsyncDisposable
 {
-    /// <summary>Between two attempts while waiting: the names of hosts that joined meanwhile are read again.</summary>
+    /// <summary>While waiting, the host records are reread at this interval, to pick up hosts that have joined.</summary>
     static readonly TimeSpan Slice = TimeSpan.FromSeconds(10);
 
     readonly IControlArea ground;
@@ -45,9 +47,9 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
 
     public bool HasHeirs() => membership.HasHeirs();
 
-    /// <param name="wait">How long to wait while somebody else has it; zero: be refused at once.</param>
-    /// <param name="onlyFromTheDead">Wait for a holder to be proven dead, but never for one that lives.</param>
-    /// <exception cref="Refusal">It is held (by whom is said), does not exist, cannot be believed, or no host id is free.</exception>
+    /// <param name="wait">How long to wait while another host holds the lease; zero fails immediately.</param>
+    /// <param name="onlyFromTheDead">Wait for a holder to be proven dead, but not for a live one to release the lease.</param>
+    /// <exception cref="Refusal">The lease is held, missing or damaged, or no host id is free.</exception>
     public static async Task<OfflineLease> TakeAsync(
         IControlArea ground, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
     {
@@ -79,7 +81,7 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
-    /// <summary>Gives the host id back, unless something still works under it: then it is left to expire, by its own deadline.</summary>
+    /// <summary>Releases the host id. If processes that were started under it may still be running, it is left to expire instead.</summary>
     public async ValueTask DisposeAsync()
     {
         if (left)

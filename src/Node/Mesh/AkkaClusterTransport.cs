@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Asks hosts by message; one that takes none, or cannot be reached that way, is asked over HTTP. Repeats are harmless.</summary>
-/// <param name="answered">Told of each request that was answered by message.</param>
+/// <summary>Sends requests as Akka messages, and falls back to HTTP if that fails. The requests that it resends are idempotent.</summary>
+/// <param name="answered">Called for each extend or handover request that is answered over Akka.</param>
 sealed class AkkaClusterTransport(
     Func<MeshSystem?> mesh, IMeshDirectory directory, HttpClusterTransport http, TimeSpan timeout, Action answered) : IClusterTransport, IPeerNotices, IEventNotices
 {
@@ -23,7 +23,7 @@ sealed class AkkaClusterTransport(
         return (await system.AskAsync(peer, notice, timeout, CancellationToken.None) as EventNoticeReply)?.Taken;
     }
 
-    /// <returns>Null when it has to be asked over HTTP.</returns>
+    /// <returns>Null if the caller must fall back to HTTP.</returns>
     async Task<T?> AskAsync<T>(string url, object message, CancellationToken stop) where T : class
     {
         var answer = mesh() is { } system && directory.At(url) is { } peer ? await system.AskAsync(peer, message, timeout, stop) : null;

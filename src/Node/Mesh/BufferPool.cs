@@ -3,12 +3,14 @@ using DotNetty.Buffers;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>The memory that Akka's network layer keeps for buffers: a few pieces of 512 KiB, not of 16 MiB, which cost an idle node 20 MiB.</summary>
+/// <summary>Reduces DotNetty's buffer chunks from 16 MiB to 512 KiB. The default costs an idle node 20 MiB.</summary>
 static class BufferPool
 {
     static readonly (string Name, string Value)[] settings = [("io.netty.allocator.maxOrder", "6"), ("io.netty.allocator.numHeapArenas", "2"), ("io.netty.allocator.numDirectArenas", "2")];
 
-    /// <summary>Once, before anything of it is used. It reads the environment, which this node's children inherit: they are not told.</summary>
+    /// <summary>
+    /// Call once, before DotNetty is used. The environment variables are removed again, so that child processes do not inherit them.
+    /// </summary>
     public static void KeepSmall()
     {
         foreach (var (name, value) in settings)

@@ -7,7 +7,7 @@ readonly record struct HostGeneration(int Host, ulong Generation)
 {
     const string Prefix = "life-";
 
-    /// <summary>How a member of the mesh says who it is.</summary>
+    /// <summary>The Akka cluster role by which a member identifies itself.</summary>
     public string Role => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Host}-{Generation}");
 
     public static HostGeneration? Of(IEnumerable<string> roles)

@@ -1,30 +1,30 @@
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Where messages reach a host, as it says on the LUN.</summary>
+/// <summary>A host's messaging address, from its member record.</summary>
 sealed record Peer(HostGeneration HostGeneration, string Address, int Port);
 
-/// <summary>What the LUN says about who is there. The mesh believes nothing else.</summary>
+/// <summary>The pool's membership according to the LUN, which is the only source that the mesh trusts.</summary>
 interface IMeshDirectory
 {
     /// <summary>Null while no host id is held.</summary>
     HostGeneration? Self { get; }
 
-    /// <summary>Who holds the SPM lease, by the last look.</summary>
+    /// <summary>The owner of the SPM lease at the last poll.</summary>
     HostGeneration? Spm { get; }
 
-    /// <summary>Null where no message reaches that life of the host id.</summary>
+    /// <summary>Null if that generation of the host has no usable messaging address.</summary>
     Peer? Find(HostGeneration life);
 
-    /// <summary>By the API address in its host record.</summary>
+    /// <summary>Finds a peer by the API address in its host record.</summary>
     Peer? At(string url);
 
-    /// <summary>Other hosts that live and say how messages reach them.</summary>
+    /// <summary>The other live hosts that have published a messaging address.</summary>
     IReadOnlyList<Peer> Others { get; }
 
-    /// <summary>That life of the host id has ended: given back, proven dead, or followed by another.</summary>
+    /// <summary>True if the generation has ended: its host id was released, proven dead, or acquired again.</summary>
     bool IsOver(HostGeneration life);
 
-    /// <summary>A host of this pool shows this key: SHA-256 of its SubjectPublicKeyInfo, in hexadecimal digits.</summary>
-    /// <remarks>Asked in the middle of a handshake; may read the LUN for a second.</remarks>
+    /// <summary>True if a host of this pool has this key, given as the hexadecimal SHA-256 of its SubjectPublicKeyInfo.</summary>
+    /// <remarks>Called during a TLS handshake. It may block for a second to read the LUN.</remarks>
     bool Knows(string key);
 }

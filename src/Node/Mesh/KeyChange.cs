@@ -1,18 +1,18 @@
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Gives this host a new key without anybody refusing it meanwhile: the others read of both keys first.</summary>
-/// <param name="patience">In which every host has read what stands on the LUN.</param>
+/// <summary>Rotates this host's key without an outage: both keys are published before the new one is used.</summary>
+/// <param name="patience">The time within which every host rereads the member records.</param>
 sealed class KeyChange(NodeKey key, TimeSpan patience, TimeProvider clock)
 {
     TaskCompletionSource? asked;
     long? toldAt;
 
-    /// <returns>Ends when the new key is shown.</returns>
+    /// <returns>A task that completes when the new key is in use.</returns>
     public Task AskAsync() => (asked ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
-    /// <summary>One look, from the loop that writes this host's record.</summary>
-    /// <param name="isTold">What this host says of its keys stands on the LUN.</param>
-    /// <returns>True when it has to say something new.</returns>
+    /// <summary>Advances the rotation. Called from the loop that writes this host's member record.</summary>
+    /// <param name="isTold">The member record on the LUN lists this host's current keys.</param>
+    /// <returns>True if the record must be rewritten.</returns>
     public bool Step(bool isTold)
     {
         if (asked is null)

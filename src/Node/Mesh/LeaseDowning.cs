@@ -3,7 +3,9 @@ using Akka.Cluster;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Who is taken off the member list: a host whose life of its host id is over on the LUN, and nobody else. A cut network takes off nobody.</summary>
+/// <summary>
+/// Downs an unreachable member only when the LUN shows that its generation has ended. A network partition alone downs no member.
+/// </summary>
 sealed class LeaseDowning : IDowningProvider
 {
     readonly ActorSystem system;

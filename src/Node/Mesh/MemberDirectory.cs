@@ -4,19 +4,19 @@ namespace OvirtSpm.Node.Mesh;
 
 /// <summary>The mesh's view of the LUN: member records, host records, host ids and the SPM lease.</summary>
 /// <param name="clock">Limits how long callers wait for storage.</param>
-/// <param name="speaksTls">Whoever asks this host at the address that it tells reaches its own TLS.</param>
-/// <param name="refusesPlain">Other machines are answered in no other way.</param>
+/// <param name="speaksTls">The advertised address leads directly to this node's TLS listener, without a proxy.</param>
+/// <param name="refusesPlain">Other machines must use TLS.</param>
 sealed class MemberDirectory(
     IControlArea ground, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
     : IMeshDirectory
 {
-    /// <summary>In the middle of a handshake; storage that takes longer makes the other side ask again.</summary>
+    /// <summary>The wait for a read, for example during a handshake. If the storage is slower, the peer has to reconnect.</summary>
     static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(1);
 
-    /// <summary>For waits that block no thread: a lookup of an unknown key, and this host's own record.</summary>
+    /// <summary>The limit for asynchronous waits: the lookup of an unknown key, and the publication of this host's record.</summary>
     static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>Any stranger can cause a lookup, so lookups share their reads, and those are this far apart.</summary>
+    /// <summary>Unauthenticated clients can trigger lookups, so lookups share their reads, which are at least this far apart.</summary>
     static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(250);
 
     readonly MemberRecordStore store = new(ground);
@@ -44,14 +44,14 @@ sealed class MemberDirectory(
             .Select(host => Find(new HostGeneration(host.Id, host.Generation))).OfType<Peer>(),
     ];
 
-    /// <summary>This host answers over TLS, and other machines in no other way.</summary>
+    /// <summary>Whether this host supports TLS, and whether it requires TLS from other machines.</summary>
     public (bool IsSpoken, bool IsNeeded) Tls => (speaksTls, speaksTls && refusesPlain);
 
-    /// <summary>What another host wrote last; null for one that says nothing.</summary>
+    /// <summary>The latest member record of a generation; null if none has been read.</summary>
     public MemberRecord? RecordOf(HostGeneration life) =>
         life.Host >= 1 && life.Host <= known.Length ? known[life.Host - 1].Of(life.Generation) : null;
 
-    /// <summary>For people.</summary>
+    /// <summary>Returns a host's display name.</summary>
     public string Call(int host) => KnownHost.Call(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
 
     public bool MayLead(HostGeneration life) => membership.RecordOf(life.Host, life.Generation)?.Maintenance == false;
@@ -65,7 +65,9 @@ sealed class MemberDirectory(
     public Peer? At(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there) && At(there.IdnHost, there.Port) is { } record
         ? Find(new HostGeneration(record.Host, record.Generation)) : null;
 
-    /// <summary>By the address in its host record. Of two lives there, or two machines whose loopback it is, the one that lives and that this host reaches.</summary>
+    /// <summary>
+    /// Finds a member by the API address in its host record. Ended generations and other machines' loopback addresses are skipped.
+    /// </summary>
     public MemberRecord? At(string host, int port) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
         record is { IsClosed: false } && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
         && HasEndpoint(there.Url, host, port) && !IsOver(new HostGeneration(record.Host, record.Generation))
@@ -91,7 +93,9 @@ sealed class MemberDirectory(
         return HostOf(key);
     }
 
-    /// <remarks>Blocks a thread that carries messages, so it waits only for a read that can start at once. Akka connects again.</remarks>
+    /// <remarks>
+    /// This blocks a messaging thread, so it waits only for a read that can start immediately. Otherwise Akka reconnects later.
+    /// </remarks>
     public bool Knows(string key)
     {
         if (HostOf(key) is null)
@@ -127,8 +131,8 @@ sealed class MemberDirectory(
         }
     }
 
-    /// <summary>Reads what hosts say, unless storage still owes the answer to the last time.</summary>
-    /// <returns>False when it does not answer in time.</returns>
+    /// <summary>Rereads the member records, or joins a read that is still in flight.</summary>
+    /// <returns>False if the storage does not respond in time.</returns>
     /// <exception cref="IOException">The LUN failed.</exception>
     public async Task<bool> RefreshAsync()
     {
@@ -146,7 +150,7 @@ sealed class MemberDirectory(
         return true;
     }
 
-    /// <summary>This host's record is on the LUN as it was written last.</summary>
+    /// <summary>True if this host's member record, as last read, lists its current keys.</summary>
     public bool IsPublished(NodeKey key) => Self is { } self && RecordOf(self) is { IsClosed: false } record && (record.Key, record.NextKey) == (key.Hash, key.NextHash);
 
     /// <exception cref="IOException">The LUN does not answer.</exception>
@@ -202,13 +206,13 @@ sealed class MemberDirectory(
 
     async Task ReadAsync(int highest)
     {
-        // Whoever asks may hold a lock, and the first time the device is opened.
+        // Yield first: the caller may hold a lock, and the first read blocks to open the device.
         await Task.Yield();
         var read = await store.ReadUpToAsync(highest);
         known = [.. read, .. known.Skip(highest)];
     }
 
-    /// <summary>Of whatever life: a host keeps its key. One that is dead or has left shows nothing.</summary>
+    /// <summary>Finds the host that has a key. Closed records and generations that have ended do not count.</summary>
     int? HostOf(string key) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
         record is { IsClosed: false } && (record.Key == key || record.NextKey == key)
         && !IsOver(new HostGeneration(record.Host, record.Generation)))?.Host;

@@ -2,8 +2,8 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Hosts and their keys, as member records tell them.</summary>
-/// <param name="refused">Told of each address whose key is not believed.</param>
+/// <summary>Authenticates hosts by the keys in their member records.</summary>
+/// <param name="refused">Called with the address of each peer that fails authentication.</param>
 sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, bool> refused) : IMembers
 {
     public X509Certificate2 Certificate => own.Certificate;

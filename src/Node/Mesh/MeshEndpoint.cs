@@ -2,27 +2,27 @@ using Akka.Actor;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Answers what other hosts ask this one by message.</summary>
+/// <summary>Serves the Akka requests of other hosts.</summary>
 sealed class MeshEndpoint : ReceiveActor
 {
-    /// <summary>While the role moves, two hosts may each take the other for the SPM for a moment.</summary>
+    /// <summary>While the role moves, two hosts may briefly forward to each other.</summary>
     const int MostHops = 3;
 
     readonly INodeService node;
     readonly Func<string, ActorSelection?> peerAt;
 
-    /// <param name="peerAt">The endpoint of the host whose API is at an address; null where no message reaches it.</param>
+    /// <param name="peerAt">Returns the endpoint of the host with an API address; null if messages cannot reach it.</param>
     public MeshEndpoint(INodeService node, Func<string, ActorSelection?> peerAt)
     {
         (this.node, this.peerAt) = (node, peerAt);
-        // Not ReceiveAsync, which takes one request after the other: a thousand extends would be a thousand commits.
+        // ReceiveAsync would serialize the requests and prevent batching: a thousand extends would need a thousand commits.
         Receive<ExtendMessage>(ask => _ = AtLeaderAsync(ask.Hops, ask with { Hops = ask.Hops + 1 }, async () => await node.AskAsync(ask.Request), Sender));
         Receive<HandOverMessage>(ask => _ = AtLeaderAsync(ask.Hops, ask with { Hops = ask.Hops + 1 }, async () => await node.Hosts.HandOverAsync(ask.Request), Sender));
         Receive<EventNotice>(notice => _ = AnswerAsync(() => Task.FromResult<object?>(node.Take(notice)), Sender));
         Receive<HandOverNotice>(notice => _ = AnswerAsync(async () => await node.Hosts.HearAsync(notice), Sender));
     }
 
-    /// <param name="next">What is sent on where another host leads.</param>
+    /// <param name="next">The message to forward if another host is the SPM.</param>
     Task AtLeaderAsync(int hops, object next, Func<Task<object?>> answer, IActorRef asker) => AnswerAsync(
         async () =>
         {
@@ -36,7 +36,7 @@ sealed class MeshEndpoint : ReceiveActor
             }
             catch (Refusal refusal) when (refusal.Code == RefusalCode.NotLeader)
             {
-                // Nothing was written: the role went to another host between the question and the answer. It answers instead.
+                // The role moved while the request was being served, and nothing was written. Forward it to the new SPM.
                 if (await node.RedirectToLeaderAsync() is not { } successor)
                 {
                     throw;
@@ -46,7 +46,7 @@ sealed class MeshEndpoint : ReceiveActor
         },
         asker);
 
-    /// <returns>What the asker is told from here; null when the leader answers it.</returns>
+    /// <returns>The reply to send from here; null if the request was forwarded.</returns>
     object? PassOn(string url, int hops, object next, IActorRef asker)
     {
         if (hops >= MostHops || peerAt(url) is not { } leader)
@@ -57,7 +57,7 @@ sealed class MeshEndpoint : ReceiveActor
         return null;
     }
 
-    /// <param name="answer">Null when somebody else answers.</param>
+    /// <param name="answer">Returns the reply, or null if another host will send it.</param>
     static async Task AnswerAsync(Func<Task<object?>> answer, IActorRef asker)
     {
         object? words;
@@ -76,7 +76,7 @@ sealed class MeshEndpoint : ReceiveActor
         catch (Exception failed)
         {
             Defects.Note(failed, "another host's message");
-            // Asked over HTTP it says what is wrong; without an answer the asker would wait.
+            // Make the sender retry over HTTP, which reports the error. Without a reply, it would wait for the timeout.
             words = new ElsewhereMessage();
         }
         if (words is not null)
@@ -85,6 +85,6 @@ sealed class MeshEndpoint : ReceiveActor
         }
     }
 
-    /// <summary>Akka drops what does not fit, and tells nobody. A segment takes up to 100 bytes.</summary>
+    /// <summary>Akka silently drops oversized messages. A segment takes up to 100 bytes.</summary>
     static bool IsTooLong(object words) => words is ExtendVolumeReply { Segments.Count: > MeshSettings.LargestMessageBytes / 200 };
 }

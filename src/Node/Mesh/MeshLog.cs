@@ -5,7 +5,10 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Brings Akka's warnings into the node's log: each kind once an hour, in one line. Which hosts are not reached the node says itself.</summary>
+/// <summary>
+/// Copies Akka's warnings to the node's log, each kind at most once an hour and on one line. Connection warnings are dropped, because the
+/// node reports unreachable hosts itself.
+/// </summary>
 sealed class MeshLog : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
     static readonly TimeSpan Again = TimeSpan.FromHours(1);
@@ -21,7 +24,7 @@ sealed class MeshLog : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSe
         Receive<LogEvent>(said =>
         {
             var line = FirstLine(said);
-            // Addresses and numbers differ each time; the words before them do not.
+            // Identify the kind of warning by its text up to the first address or number.
             var kind = new string([.. line.TakeWhile(c => c is not '[' && !char.IsAsciiDigit(c))]);
             if (ofConnections.Any(words => line.StartsWith(words, StringComparison.Ordinal)))
             {

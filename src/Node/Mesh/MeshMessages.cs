@@ -1,13 +1,13 @@
 namespace OvirtSpm.Node.Mesh;
 
-/// <param name="Hops">How many hosts sent it on.</param>
+/// <param name="Hops">How often the message has been forwarded.</param>
 sealed record ExtendMessage(ExtendVolumeRequest Request, int Hops = 0);
 
-/// <param name="Hops">As above.</param>
+/// <param name="Hops">How often the message has been forwarded.</param>
 sealed record HandOverMessage(HandOverRequest Request, int Hops = 0);
 
-/// <summary>The asked host's own words.</summary>
+/// <summary>An error reply.</summary>
 sealed record RefusedMessage(RefusalCode Code, string Words);
 
-/// <summary>Ask over HTTP: the answer is too long for a message, or the SPM takes none.</summary>
+/// <summary>Tells the sender to retry over HTTP, for example because the reply is too large or messages cannot reach the SPM.</summary>
 sealed record ElsewhereMessage;

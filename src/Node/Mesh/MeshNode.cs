@@ -2,11 +2,15 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Keeps this host in the mesh: does what <see cref="MeshStep"/> says, and begins anew with each life of the host id.</summary>
+/// <summary>
+/// Keeps this host in the mesh by executing each <see cref="MeshStep"/>. Every generation of the host id gets a new actor system.
+/// </summary>
 sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directory, TimeProvider clock, ILogger log)
     : IAsyncDisposable
 {
-    /// <summary>A system that has to begin anew again and again does so ever more rarely: each time costs, and messages go over HTTP meanwhile.</summary>
+    /// <summary>
+    /// The cap of the exponential backoff between restarts. A restart is expensive, and requests use HTTP in the meantime.
+    /// </summary>
     static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
     static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
@@ -18,13 +22,13 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     TimeSpan pause, nextBegin, began;
     int port = settings.Port;
 
-    /// <summary>Null while there is none; messages go over HTTP then.</summary>
+    /// <summary>Null while no actor system is running; requests then use HTTP.</summary>
     public MeshSystem? System => system;
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
-    /// <summary>One look, and what follows from it; called twice a second.</summary>
-    /// <returns>True when others have to be told a new place for messages.</returns>
+    /// <summary>Checks this host's membership and acts on it. Called twice a second.</summary>
+    /// <returns>True if a new actor system has started, and its address must be published.</returns>
     public async Task<bool> StepAsync(INodeService node)
     {
         if (directory.Self is not { } self)
@@ -60,7 +64,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         return false;
     }
 
-    /// <summary>Until the next look, which begins anew.</summary>
+    /// <summary>Stops the actor system. A later step starts a new one.</summary>
     public Task EndAsync() => system is { } last ? EndAsync(last) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync() => await EndAsync();
@@ -74,7 +78,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         return new MeshLook(self, spm, peer, place, asked, hasFounded, Now - strayedSince);
     }
 
-    /// <exception cref="IOException">There is no port to be had; tried again later.</exception>
+    /// <exception cref="IOException">No port could be bound. A later step retries.</exception>
     bool Begin(HostGeneration self, INodeService node)
     {
         (began, pause) = (Now, pause == TimeSpan.Zero ? FirstPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, LongestPause.Ticks)));
@@ -85,7 +89,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         }
         catch (IOException taken) when (port != 0)
         {
-            // The others read the port on the LUN, so any will do where no firewall stands between.
+            // Other hosts read the port from the LUN, so any port works unless a firewall blocks it.
             log.Warn($"host messaging cannot bind port {port}: {taken.Message.TrimEnd('.')}. The kernel chooses another one.");
             port = 0;
             return Begin(self, node);
@@ -94,7 +98,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         {
             log.Say($"host messaging at {settings.Told} port {system.Port}");
         }
-        // Kept for the next life: a firewall may know it, and whoever asked this one may ask again.
+        // Reuse the port after a restart: a firewall may allow it, and peers may reconnect to it.
         port = system.Port;
         return true;
     }

@@ -5,10 +5,10 @@ using Akka.Serialization;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Names travel, not types: what a name means is decided here, and an unknown one is refused.</summary>
+/// <summary>Serializes messages under fixed manifest names instead of type names. An unknown manifest is rejected.</summary>
 /// <remarks>
-/// The bodies are those of the API, so both ways say the same. A changed meaning gets a new name, such as <c>extend/2</c>, and both are
-/// understood for one release; new fields are optional.
+/// The bodies use the same JSON as the HTTP API. An incompatible change needs a new name, such as <c>extend/2</c>, and both must be
+/// accepted for one release. New fields must be optional.
 /// </remarks>
 sealed class MeshSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {

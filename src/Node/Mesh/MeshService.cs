@@ -3,22 +3,24 @@ using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Runs this host's part of the mesh, and says on the LUN how messages reach it and how many hosts it reaches.</summary>
-/// <remarks>Nobody waits for it: whatever fails here, requests go over HTTP.</remarks>
+/// <summary>
+/// Runs this host's part of the mesh, and publishes on the LUN its messaging address and the number of hosts that it can reach.
+/// </summary>
+/// <remarks>No request depends on the mesh: after any failure here, requests fall back to HTTP.</remarks>
 /// <param name="mesh">Null where messages cannot reach this host.</param>
-/// <param name="told">The address for messages that the others are told.</param>
+/// <param name="told">The messaging address to advertise.</param>
 sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told, NodeKey key, TimeSpan recordsPace, TimeProvider clock, ILogger log)
     : INetworkSight, IAsyncDisposable
 {
     static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>From its record to its place in the mesh a host takes this long where many start at once.</summary>
+    /// <summary>How long a host may take from publishing its record to joining the mesh, when many hosts start together.</summary>
     static readonly TimeSpan JoinPatience = TimeSpan.FromMinutes(1);
 
-    /// <summary>An SPM whose record is not there yet is looked for so often at once; an older program writes none.</summary>
+    /// <summary>Limits the immediate rereads for a new SPM's member record, because an earlier release never writes one.</summary>
     const int MostLooks = 10;
 
-    /// <summary>Storage may answer late once.</summary>
+    /// <summary>The number of poll intervals after which all hosts should have read a new key. It allows for one slow read.</summary>
     const int LooksUntilRead = 3;
 
     readonly Dictionary<HostGeneration, TimeSpan> missedFrom = [];
@@ -66,7 +68,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             catch (Exception failed)
             {
                 Defects.Note(failed, "host messaging");
-                // Whatever it is, it must not end this loop; and what was seen before must not send an SPM away.
+                // No failure may stop this loop. Discard the reachability data, so that stale data cannot make an SPM step down.
                 Forget();
                 if (failure != failed.Message)
                 {
@@ -102,7 +104,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         }
         if (!isTold && mesh?.System is null && directory.Self is not null)
         {
-            // Before it has a place for messages, and also where it never gets one: the others know this host by its key.
+            // Publish the key even without a messaging address, because other hosts need it to authenticate this one.
             await directory.PublishAsync(key.Hash, "", 0, 0, key.NextHash);
             isTold = true;
         }
@@ -114,7 +116,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         }
         if (system != seenFrom)
         {
-            // It has to find its place first: whoever is not in its mesh yet is not missed.
+            // A new actor system must join first. Restart the grace periods, so that peers are not yet reported as unreachable.
             (seenFrom, hasGreeted) = (system, false);
             missedFrom.Clear();
         }
@@ -131,7 +133,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
 
     void Forget() => (sight, Reaches) = (null, new Dictionary<int, bool>());
 
-    /// <summary>The first extend by message compiles its way there and back: not a guest's, but one of a volume that no pool has.</summary>
+    /// <summary>Sends an extend for a nonexistent volume, so that the code path is JIT-compiled before a guest needs it.</summary>
     void Greet(MeshSystem system)
     {
         if (!hasGreeted && directory.Spm is { } spm && spm != directory.Self && directory.Find(spm) is { } peer && system.Reaches(peer))
@@ -159,8 +161,8 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
     }
 
     /// <remarks>
-    /// Akka has each host watch nine others. In a larger pool these nine stand for all: a host that is cut off misses them, and one that is not
-    /// reaches them.
+    /// In Akka, each host monitors at most nine others. In a larger pool they serve as a sample: an isolated host loses them, and a healthy
+    /// host reaches them.
     /// </remarks>
     NetworkSight See(MeshSystem system)
     {
@@ -173,7 +175,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         foreach (var life in others.Select(peer => peer.HostGeneration))
         {
             var isMember = members.TryGetValue(life, out var seen);
-            // Once it was reached it is missed at once; before that it may be on its way.
+            // A host that was reachable before is reported immediately. A new one gets time to join.
             var from = missedFrom[life] = seen.IsReached ? Time : missedFrom.GetValueOrDefault(life, Time + JoinPatience);
             if (Time >= from)
             {

@@ -3,13 +3,13 @@ using Akka.Configuration;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Where this host takes messages.</summary>
+/// <summary>This host's messaging endpoint.</summary>
 /// <param name="Bind">The address that it listens on.</param>
-/// <param name="Told">What the others are told to use; messages for any other name are dropped.</param>
+/// <param name="Told">The advertised host name or address. Akka drops messages that are sent to any other.</param>
 /// <param name="Port">0 lets the kernel choose.</param>
 sealed record MeshSettings(IPAddress Bind, string Told, int Port)
 {
-    /// <summary>Above the answer for a volume in thousands of pieces. What is longer is refused before it is read.</summary>
+    /// <summary>Large enough for an extend reply with thousands of segments. Larger messages are rejected before they are read.</summary>
     public const int LargestMessageBytes = 4 << 20;
 
     /// <summary>See <see cref="MeshAdmission"/>.</summary>
@@ -18,10 +18,10 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
     static readonly string assembly = typeof(MeshSettings).Assembly.GetName().Name!;
 
     /// <remarks>
-    /// A connection through a network that was cut is given up after 20 s, not two minutes: its TCP would find the way back ever later.
-    /// Two nodes could have one port if addresses were used again: .NET makes that SO_REUSEPORT, too. After a restart it works without.
-    /// Ticks are 100 ms because an idle node's time goes into them.
-    /// The type of an adapter has no blank in it: Akka would keep the quotes around it.
+    /// A dead connection is dropped after 20 s instead of two minutes, because TCP's backoff would delay recovery from a partition. Address
+    /// reuse is off, because .NET also sets SO_REUSEPORT, which lets two nodes bind one port; a restart works without it. Scheduler ticks
+    /// are 100 ms, because they dominate an idle node's CPU time. The adapter's type name must not contain a space, or Akka keeps the
+    /// quotes around it.
     /// </remarks>
     public Config Configuration(HostGeneration life) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING

@@ -1,13 +1,15 @@
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>What this host should do about its place in the mesh. Pure.</summary>
+/// <summary>Decides this host's next action to join or stay in the mesh. It has no side effects.</summary>
 /// <remarks>
-/// The mesh is the member list of Akka.Cluster. Only the holder of the SPM lease founds one, and the lease is exclusive, so there is one at a
-/// time; everybody else joins the SPM's. Nothing is decided by membership: the lease on the LUN decides.
+/// The mesh is the Akka.Cluster membership. Only the owner of the exclusive SPM lease founds one, and all other hosts join the SPM's.
+/// Membership grants no authority; only the lease on the LUN does.
 /// </remarks>
 abstract record MeshStep
 {
-    /// <summary>A host that joins is told to the others within a second or two; a former SPM's mesh takes the new SPM's place in as long.</summary>
+    /// <summary>
+    /// How long the SPM may be missing from this host's mesh before a restart. Gossip spreads a join within a second or two.
+    /// </summary>
     public static readonly TimeSpan StrayPatience = TimeSpan.FromSeconds(5);
 
     public sealed record Stay : MeshStep;
@@ -16,7 +18,7 @@ abstract record MeshStep
 
     public sealed record Join(Peer Spm) : MeshStep;
 
-    /// <summary>Akka cannot join again with an actor system that was taken off the list.</summary>
+    /// <summary>Restart the actor system, because Akka lets a system join a cluster only once.</summary>
     public sealed record BeginAnew(string Why) : MeshStep;
 
     static readonly MeshStep stay = new Stay();
@@ -28,7 +30,7 @@ abstract record MeshStep
         { Place: MeshPlace.Inside, StrayedFor: { } strayed } when strayed >= StrayPatience => new BeginAnew("the SPM is in another mesh"),
         { Place: MeshPlace.Inside } => stay,
         { Spm: { } spm, Self: var self } when spm == self => look.HasFounded ? stay : new Found(),
-        // It goes on asking by itself; at another address it has to be told.
+        // Akka retries a join by itself. Request a new one only if the SPM's endpoint has changed.
         { SpmPeer: { } peer } when look.Asked != peer => new Join(peer),
         _ => stay,
     };
@@ -36,19 +38,21 @@ abstract record MeshStep
 
 enum MeshPlace
 {
-    /// <summary>In no mesh yet; maybe asking for one.</summary>
+    /// <summary>Not a member yet; a join may be in progress.</summary>
     Outside,
 
     Inside,
 
-    /// <summary>It was inside, and is not any more.</summary>
+    /// <summary>Removed from the mesh.</summary>
     TakenOff,
 }
 
-/// <param name="Spm">By the lease; null when there is none, or nobody knows.</param>
-/// <param name="SpmPeer">Where messages reach it.</param>
-/// <param name="Asked">Whom this host asked last to be let in.</param>
-/// <param name="HasFounded">This host founded a mesh, and nothing came of it yet.</param>
-/// <param name="StrayedFor">For how long the SPM takes messages and is not in this host's mesh; null when it is.</param>
+/// <param name="Spm">The owner of the SPM lease; null if there is none, or it is unknown.</param>
+/// <param name="SpmPeer">The SPM's messaging address.</param>
+/// <param name="Asked">The peer that this host last tried to join.</param>
+/// <param name="HasFounded">This host has already requested to found a mesh.</param>
+/// <param name="StrayedFor">
+/// How long the SPM has been missing from this host's mesh despite having a messaging address; null if it is not.
+/// </param>
 sealed record MeshLook(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
     TimeSpan? StrayedFor);

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>One actor system: this host's part in the mesh for one life of its host id, or less.</summary>
+/// <summary>This host's actor system in the mesh. It lasts for at most one generation of the host id.</summary>
 sealed class MeshSystem : IAsyncDisposable
 {
     const string Name = "spm";
@@ -36,7 +36,7 @@ sealed class MeshSystem : IAsyncDisposable
     {
         get
         {
-            // Before the first join Akka says Removed, too.
+            // Akka also reports Removed before the first join.
             var own = cluster.SelfMember.Status;
             var isInside = own is MemberStatus.Joining or MemberStatus.WeaklyUp or MemberStatus.Up;
             wasInside |= isInside;
@@ -44,7 +44,9 @@ sealed class MeshSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>The others in the mesh: whether each is reached, and whether this host knows by its own heartbeats or was told.</summary>
+    /// <summary>
+    /// The other members: whether each is reachable, and whether that is known from this host's own heartbeats rather than gossip.
+    /// </summary>
     public IReadOnlyDictionary<HostGeneration, (bool IsReached, bool IsOwnTrial)> Others
     {
         get
@@ -62,21 +64,21 @@ sealed class MeshSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>Some member misses another, as far as it was told here.</summary>
+    /// <summary>According to gossip, some member cannot reach another.</summary>
     public bool IsAnyMissed => !cluster.State.Unreachable.IsEmpty;
 
     public IReadOnlySet<HostGeneration> Members =>
         cluster.State.Members.Select(member => HostGeneration.Of(member.Roles)).OfType<HostGeneration>().ToHashSet();
 
-    /// <param name="node">Answers what others ask.</param>
-    /// <exception cref="IOException">The port cannot be had.</exception>
+    /// <param name="node">Serves the requests of other hosts.</param>
+    /// <exception cref="IOException">The port cannot be bound.</exception>
     public static MeshSystem Start(
         MeshSettings settings, HostGeneration life, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
     {
         ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(settings.Configuration(life))
             .And(new MeshSetup(directory, log))
             .And(SerializationSetup.Create(made => [SerializerDetails.Create("spm", new MeshSerializer(made), [.. MeshSerializer.Types])]))
-            // Both sides show a key that stands on the LUN, or not a byte of a message is read.
+            // No message is read unless both sides present a key that is published on the LUN.
             .And(new DotNettySslSetup(
                 key.Certificate, suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
                 (shown, _, _, _, _) => shown is not null && directory.Knows(NodeKey.HashOf(shown))));
@@ -91,7 +93,8 @@ sealed class MeshSystem : IAsyncDisposable
         }
         try
         {
-            // It runs once in the life of a system, and is what a handshake that failed would end this one with, whoever was at the other end.
+            // Akka runs CoordinatedShutdown after a failed handshake, which any client can cause. It runs only once per system, so use it
+            // up here, where it has no effect.
             CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.UnknownReason.Instance, CoordinatedShutdown.PhaseActorSystemTerminate);
             var mesh = new MeshSystem(system, life);
             Func<string, ActorSelection?> peerAt = url => directory.At(url) is { } peer && mesh.Reaches(peer) ? mesh.EndpointOf(peer) : null;
@@ -107,10 +110,12 @@ sealed class MeshSystem : IAsyncDisposable
 
     public void Found() => cluster.Join(cluster.SelfAddress);
 
-    /// <summary>Goes on asking until it is let in.</summary>
+    /// <summary>Starts joining the SPM's mesh. Akka retries until it succeeds.</summary>
     public void Join(Peer spm) => cluster.JoinSeedNodes([AddressOf(spm)]);
 
-    /// <summary>It is in the mesh and nobody misses it: behind a firewall that drops messages, each would be waited for.</summary>
+    /// <summary>
+    /// True if the peer is a reachable member. Without this check, every request through a firewall that drops packets would time out.
+    /// </summary>
     public bool Reaches(Peer peer)
     {
         var (now, address) = (cluster.State, AddressOf(peer));
@@ -118,7 +123,7 @@ sealed class MeshSystem : IAsyncDisposable
             member.Address.Equals(address) && HostGeneration.Of(member.Roles) == peer.HostGeneration && IsReached(member, now));
     }
 
-    /// <returns>Null when no answer came, as far as can be told.</returns>
+    /// <returns>Null if the peer is unreachable or does not reply in time.</returns>
     /// <exception cref="OperationCanceledException">The caller stopped waiting.</exception>
     public async Task<object?> AskAsync(Peer peer, object message, TimeSpan timeout, CancellationToken stop)
     {
@@ -145,7 +150,7 @@ sealed class MeshSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>Says good-bye when it can, so that the others need not notice.</summary>
+    /// <summary>Leaves the cluster gracefully if possible, so that the other hosts do not see a failure.</summary>
     public async ValueTask DisposeAsync()
     {
         links.LoseAll();
@@ -154,17 +159,17 @@ sealed class MeshSystem : IAsyncDisposable
             using var patience = new CancellationTokenSource(LeavePatience);
             await cluster.LeaveAsync(patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        // What it says while it ends is about connections that nobody needs any more, and goes to the terminal.
+        // Silence Akka, which would print irrelevant connection warnings to the terminal during shutdown.
         system.EventStream.SetLogLevel(Akka.Event.Logging.LogLevelFor("off"));
         await system.Terminate();
     }
 
-    /// <summary>By this host's own heartbeats; of whom it does not watch, by what the others say.</summary>
+    /// <summary>Uses this host's own heartbeats for the members that it monitors, and gossip for the others.</summary>
     bool IsReached(Member member, ClusterEvent.CurrentClusterState now) =>
         cluster.FailureDetector.IsMonitoring(member.Address) ? cluster.FailureDetector.IsAvailable(member.Address) : !now.Unreachable.Contains(member);
 
     ActorSelection EndpointOf(Peer peer) => system.ActorSelection(new RootActorPath(AddressOf(peer)) / "user" / "node");
 
-    /// <remarks>Akka calls a host with an IPv6 address by that address in brackets, and drops what is sent to any other name.</remarks>
+    /// <remarks>Akka names an IPv6 host by its address in brackets, and drops messages that are sent to any other name.</remarks>
     Address AddressOf(Peer peer) => new(cluster.SelfAddress.Protocol, Name, NodeAddress.Bracketed(peer.Address), peer.Port);
 }

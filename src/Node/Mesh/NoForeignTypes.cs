@@ -5,14 +5,14 @@ using Akka.Serialization;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>In the place of Akka's serializer 1, which makes an object of whatever type the sender names.</summary>
+/// <summary>Replaces Akka's serializer 1, which would instantiate any type that a sender names.</summary>
 sealed class NoForeignTypes : Serializer
 {
     public NoForeignTypes(ExtendedActorSystem system) : base(system)
     {
     }
 
-    /// <summary>Akka asks for this one where the configuration has settings for a serializer of this name.</summary>
+    /// <summary>Akka uses this constructor if the configuration has settings for the serializer.</summary>
     public NoForeignTypes(ExtendedActorSystem system, Config settings) : base(system) => _ = settings;
 
     public override int Identifier => 1;

@@ -4,8 +4,11 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>By what the other hosts know this one: a key that never leaves the machine; its hash stands on the LUN.</summary>
-/// <remarks>Whoever writes the LUN is a member of the pool already, so the LUN carries the trust, and nothing expires.</remarks>
+/// <summary>
+/// The key with which this host authenticates to the others. The private key never leaves the machine; the fingerprint is published on the
+/// LUN.
+/// </summary>
+/// <remarks>Write access to the LUN already implies full trust, so the LUN is the trust anchor, and nothing expires.</remarks>
 sealed class NodeKey : IDisposable
 {
     readonly string directory;
@@ -14,13 +17,13 @@ sealed class NodeKey : IDisposable
 
     NodeKey(string directory, X509Certificate2 certificate) => (this.directory, this.certificate) = (directory, certificate);
 
-    /// <summary>Made anew around the key at each start: of all that stands in it only the key counts.</summary>
+    /// <summary>A self-signed certificate, regenerated at each start. Peers check only its public key.</summary>
     public X509Certificate2 Certificate => certificate;
 
     /// <summary>SHA-256 of the key's SubjectPublicKeyInfo, in hexadecimal digits.</summary>
     public string Hash => HashOf(certificate);
 
-    /// <summary>The same of the key that this host will show; empty when it keeps its key.</summary>
+    /// <summary>The hash of the next key during a rotation; empty otherwise.</summary>
     public string NextHash => next is { } other ? HashOf(other) : "";
 
     string OwnFile => Path.Combine(directory, "node.key");
@@ -29,9 +32,9 @@ sealed class NodeKey : IDisposable
 
     public static string HashOf(X509Certificate2 certificate) => Convert.ToHexString(SHA256.HashData(certificate.PublicKey.ExportSubjectPublicKeyInfo()));
 
-    /// <param name="state">The node's own directory; the key lies in <c>identity/node.key</c>.</param>
-    /// <param name="machine">Whose key it is: a cloned machine makes one of its own.</param>
-    /// <exception cref="Refusal">The key can neither be read nor made.</exception>
+    /// <param name="state">The node's state directory. The key is stored in <c>identity/node.key</c>.</param>
+    /// <param name="machine">The machine id. If it differs from the stored one, as on a clone, a new key is generated.</param>
+    /// <exception cref="Refusal">The key cannot be read or created.</exception>
     public static NodeKey Open(string state, Guid machine)
     {
         var directory = Path.Combine(state, "identity");
@@ -46,7 +49,7 @@ sealed class NodeKey : IDisposable
             else
             {
                 PrivateFile.Write(file, key.ExportPkcs8PrivateKeyPem());
-                // Last: a key without its owner is made again.
+                // Write the owner last, so that the key is generated again after a crash in between.
                 PrivateFile.Write(owner, $"{machine:N}\n");
             }
             return new NodeKey(directory, CertificateOf(key));
@@ -61,7 +64,7 @@ sealed class NodeKey : IDisposable
         }
     }
 
-    /// <summary>Makes another key, which is not shown yet. One that a former process made and never showed is forgotten.</summary>
+    /// <summary>Generates the next key without using it yet. It replaces any unused key that an earlier process left.</summary>
     public void Prepare()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -69,11 +72,11 @@ sealed class NodeKey : IDisposable
         next = CertificateOf(key);
     }
 
-    /// <summary>From now on this host shows the other key.</summary>
+    /// <summary>Starts using the prepared key.</summary>
     public void Switch()
     {
         File.Move(NextFile, OwnFile, overwrite: true);
-        // Connections may still use the former one: it is not disposed of.
+        // Do not dispose the old certificate, because connections may still use it.
         (certificate, next) = (next!, null);
     }
 

@@ -4,14 +4,14 @@ using Akka.Remote;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Which hosts messages do not reach at the moment.</summary>
+/// <summary>Tracks the hosts that messages currently cannot reach.</summary>
 /// <remarks>
-/// Akka tells nobody who waits for an answer that the connection was refused, and for some seconds it drops what is sent there. It says so in
-/// its events only.
+/// When a connection fails, Akka does not fail the pending requests, and silently drops new ones for a few seconds. It reports the failure
+/// only on its event stream.
 /// </remarks>
 sealed class PeerLinks
 {
-    /// <summary>As long as Akka drops what is sent to an address that failed (<c>retry-gate-closed-for</c>).</summary>
+    /// <summary>How long Akka drops messages to an address that has failed (<c>retry-gate-closed-for</c>).</summary>
     static readonly TimeSpan Gate = TimeSpan.FromSeconds(5);
 
     readonly ConcurrentDictionary<(Address Address, CancellationTokenSource Waiting), byte> waiting = [];
@@ -26,14 +26,14 @@ sealed class PeerLinks
 
     public bool IsLost(Address address) => lostAt.TryGetValue(address, out var at) && Environment.TickCount64 - at < Gate.TotalMilliseconds;
 
-    /// <summary>Cancelled when the connection is lost.</summary>
+    /// <summary>Cancels <paramref name="lost"/> if the connection fails before the result is disposed.</summary>
     public IDisposable Watch(Address address, CancellationTokenSource lost)
     {
         waiting[(address, lost)] = 0;
         return new Watching(this, address, lost);
     }
 
-    /// <summary>It was asked and did not answer: the next requests go another way at once.</summary>
+    /// <summary>Marks an address as failed and cancels its pending requests. New requests use HTTP immediately.</summary>
     public void Lose(Address address)
     {
         lostAt[address] = Environment.TickCount64;
@@ -46,7 +46,7 @@ sealed class PeerLinks
         }
     }
 
-    /// <summary>No answer comes any more.</summary>
+    /// <summary>Cancels all pending requests.</summary>
     public void LoseAll()
     {
         foreach (var (_, lost) in waiting.Keys)
@@ -63,7 +63,7 @@ sealed class PeerLinks
         }
         catch (ObjectDisposedException)
         {
-            // It was answered in this moment.
+            // The request has just completed.
         }
     }
 

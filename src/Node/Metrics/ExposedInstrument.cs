@@ -4,7 +4,7 @@ using Prometheus;
 
 namespace OvirtSpm.Node.Metrics;
 
-/// <summary>One instrument as a metric of prometheus-net, under the name it has.</summary>
+/// <summary>Exposes a .NET instrument as a prometheus-net metric of the same name.</summary>
 sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
 {
     readonly Lock making = new();
@@ -13,17 +13,17 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
     /// <summary>Null unless the instrument is an observed gauge.</summary>
     Gauge? gauge;
 
-    /// <summary>Label values of the series that the last two readings gave; empty unless the instrument is observed.</summary>
+    /// <summary>The label values reported in the last two scrapes; empty unless the instrument is an observed gauge.</summary>
     List<string[]> before = [], current = [];
 
     public void Take(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        // A value that is not a number would make a sum not a number for ever.
+        // A NaN or infinite value would corrupt the sum permanently.
         if (!instrument.IsObservable && !double.IsFinite(value))
         {
             return;
         }
-        // The tags of the first measurement are the metric's labels: an instrument with tags begins with 0 for each known value.
+        // The first measurement defines the metric's labels, so a tagged instrument must start by recording 0 for each known value.
         var into = metric ?? Make([.. tags.ToArray().Select(tag => tag.Key)]);
         var values = into.Labels.Length == 0 ? [] : new string[into.Labels.Length];
         for (var at = 0; at < values.Length; at++)
@@ -33,7 +33,9 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         into.Record(values, value);
     }
 
-    /// <summary>What has not measured yet is shown, too: Prometheus sees no increase in a series that begins with its first event.</summary>
+    /// <summary>
+    /// Publishes unused instruments as 0, because Prometheus sees no increase in a series that starts at its first event.
+    /// </summary>
     public void BeginReading()
     {
         if (!instrument.IsObservable)
@@ -43,7 +45,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         (before, current) = (current, []);
     }
 
-    /// <summary>An observed series that is not reported any more must not be shown with its last value.</summary>
+    /// <summary>Unpublishes the observed series that this scrape did not report, so that they do not keep their last value.</summary>
     public void EndReading()
     {
         foreach (var gone in before.Where(one => !current.Any(now => now.SequenceEqual(one))))

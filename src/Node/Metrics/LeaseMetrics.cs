@@ -1,6 +1,6 @@
 namespace OvirtSpm.Node.Metrics;
 
-/// <summary>What the renewal loop does, as metrics.</summary>
+/// <summary>Records lease renewals as metrics.</summary>
 sealed class LeaseMetrics(NodeMetrics metrics) : ILeaseObserver
 {
     public void Renewed(TimeSpan took, TimeSpan marginBefore, TimeSpan expiresAt) => metrics.LeaseRenewal.Record(took.TotalSeconds);
@@ -9,6 +9,6 @@ sealed class LeaseMetrics(NodeMetrics metrics) : ILeaseObserver
 
     public void Lost(LeaseLost lost)
     {
-        // Said by the node's log and shown by the lease margin, which goes below zero.
+        // No metric is needed: the node logs the loss, and the lease margin reflects it.
     }
 }

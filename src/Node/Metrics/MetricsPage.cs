@@ -4,11 +4,10 @@ using Prometheus;
 
 namespace OvirtSpm.Node.Metrics;
 
-/// <summary>What the instruments of one meter have measured, as a page for Prometheus.</summary>
+/// <summary>Renders the instruments of one meter in the Prometheus text format.</summary>
 /// <remarks>
-/// It starts counting when it is made: make it before the node records anything.
-/// The libraries measure with .NET's <see cref="Meter"/>, which needs no package. <c>MeterAdapter</c> of prometheus-net would give every metric another name, and
-/// make gauges of counters.
+/// Create it before the node records anything, because earlier measurements are lost. The libraries use .NET's <see cref="Meter"/>, which
+/// needs no package. prometheus-net's <c>MeterAdapter</c> would rename every metric and turn counters into gauges.
 /// </remarks>
 public sealed class MetricsPage : IDisposable
 {
@@ -17,7 +16,7 @@ public sealed class MetricsPage : IDisposable
     readonly Lock guard = new();
     readonly List<ExposedInstrument> instruments = [];
 
-    /// <param name="meter">This very instance: another meter of the same name is another node's.</param>
+    /// <param name="meter">Matched by instance, because another node in the process may have a meter with the same name.</param>
     public MetricsPage(Meter meter)
     {
         var factory = Prometheus.Metrics.WithCustomRegistry(registry);
@@ -40,10 +39,10 @@ public sealed class MetricsPage : IDisposable
         listener.Start();
     }
 
-    /// <summary>A gauge that cannot be read is left out, and a comment line says why: the rest of the page is worth most exactly when something is wrong.</summary>
+    /// <summary>A gauge that fails is omitted, with a comment line. The other metrics are needed most when something is wrong.</summary>
     public string Read()
     {
-        // One at a time: an observed gauge is emptied and read again, and half a reading must not be shown.
+        // Serialize scrapes: each one rebuilds the observed gauges, and must not see another's partial state.
         lock (guard)
         {
             instruments.ForEach(instrument => instrument.BeginReading());
@@ -59,7 +58,7 @@ public sealed class MetricsPage : IDisposable
             instruments.ForEach(instrument => instrument.EndReading());
 
             using var page = new MemoryStream();
-            // Written into memory, so nothing is waited for.
+            // This writes to memory, so it does not block.
             registry.CollectAndExportAsTextAsync(page).GetAwaiter().GetResult();
             return remarks + Encoding.UTF8.GetString(page.GetBuffer(), 0, (int)page.Length);
         }

@@ -4,15 +4,14 @@ namespace OvirtSpm.Node.Metrics;
 
 /// <summary>The instruments of one node: names, units and what each of them counts.</summary>
 /// <remarks>
-/// Each node makes its own and reads it with its own <see cref="MetricsPage"/>, so that several nodes in one
-/// process (tests, the demo) do not add up. Names are those a Prometheus query uses; durations are seconds.
-/// Recording is thread-safe and never throws.
+/// Each node has its own instance and <see cref="MetricsPage"/>, so that several nodes in one process (tests, the demo) are counted
+/// separately. The names are those used in Prometheus queries, and durations are in seconds. Recording is thread-safe and never throws.
 /// </remarks>
 public sealed class NodeMetrics : IDisposable
 {
     public const string MeterName = "ovirt-spm";
 
-    /// <summary>The roles shown as a row of their own even while they are 0, so that a graph has no gaps.</summary>
+    /// <summary>Each of these roles has a series even while it is 0, so that graphs have no gaps.</summary>
     public static readonly IReadOnlyList<string> Roles = ["joining", "following", "campaigning", "leading", "draining"];
 
     static readonly double[] IoSeconds =
@@ -27,7 +26,7 @@ public sealed class NodeMetrics : IDisposable
     {
     }
 
-    /// <param name="meter">Owned from here on: disposed with this object. Whoever reads it listens already, or misses what begins with 0.</param>
+    /// <param name="meter">Disposed with this object. Listeners must already be attached, or they miss the initial zeros.</param>
     public NodeMetrics(Meter meter)
     {
         Meter = meter;
@@ -43,7 +42,7 @@ public sealed class NodeMetrics : IDisposable
         CommitStorage = Histogram("spm_commit_storage_seconds", "s", IoSeconds, "Time the LUN took to write and flush metadata and journal, for each commit.");
         CommitRequests = Histogram("spm_commit_requests", null, Requests, "Requests per commit.");
         Extends = meter.CreateCounter<long>("spm_extends_total", null, "Extend requests answered, by outcome.");
-        // Prometheus sees no increase in a series that begins with its first event. Who may not ask is refused before any of this.
+        // Start at 0, because Prometheus sees no increase in a series that starts at its first event. Denied requests never get this far.
         foreach (var outcome in Enum.GetNames<RefusalCode>().Where(code => code is not (nameof(RefusalCode.Denied) or nameof(RefusalCode.Unsupported))).Select(code => code.ToLowerInvariant()).Prepend("done"))
         {
             Extends.Add(0, new KeyValuePair<string, object?>("outcome", outcome));
@@ -120,7 +119,7 @@ public sealed class NodeMetrics : IDisposable
 
     public Counter<long> ForeignWrites { get; }
 
-    /// <summary>R6: found by the scrub or by a commit.</summary>
+    /// <summary>R6: late writes of a former SPM, detected by the periodic header check or by a commit.</summary>
     public Counter<long> StaleWrites { get; }
 
     /// <summary>Tag <c>kind</c>; use <see cref="Noted"/>.</summary>
@@ -128,14 +127,14 @@ public sealed class NodeMetrics : IDisposable
 
     public Counter<long> EventsDropped { get; }
 
-    /// <summary>Where the gauges look. Asked several times per scrape, from the thread that scrapes; null shows no gauge.</summary>
+    /// <summary>The source of the gauges. It is called several times per scrape, on the scraping thread; null omits the gauges.</summary>
     public Func<NodeReadings>? Readings
     {
         get => readings;
         set => readings = value;
     }
 
-    // R1: only a commit whose deadline held after its last flush is counted as one.
+    // R1: a commit is counted only if its last flush completed before the deadline.
     public void Committed(TimeSpan took, int requests)
     {
         Commits.Add(1);
@@ -143,7 +142,7 @@ public sealed class NodeMetrics : IDisposable
         CommitRequests.Record(requests);
     }
 
-    /// <param name="outcome">A word out of a small fixed set, such as <c>done</c> or <c>pool_full</c>: each makes a series.</param>
+    /// <param name="outcome"><c>done</c> or a refusal code in lower case. Keep the set small, because each value creates a series.</param>
     public void Extended(string outcome) => Extends.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
     public void Noted(string kind) => Events.Add(1, new KeyValuePair<string, object?>("kind", kind));

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Metrics;
 
-/// <summary>What a node can say about itself at the moment somebody looks; each gauge is taken from one of these.</summary>
-/// <param name="Role">One of <see cref="NodeMetrics.Roles"/>; another word is shown as it is.</param>
+/// <summary>A snapshot of a node's state, from which the gauges are read.</summary>
+/// <param name="Role">Normally one of <see cref="NodeMetrics.Roles"/>. Any other value gets an additional series.</param>
 /// <param name="Epoch">The version of the SPM lease this node last saw; 0 before it saw one.</param>
 /// <param name="LeaseMarginSeconds">Time left until the deadline: negative once it has passed, null while no lease is held.</param>
 /// <param name="FreeBytes">Unallocated bytes of the pool; null while unknown.</param>
@@ -9,14 +9,16 @@ namespace OvirtSpm.Node.Metrics;
 /// <param name="HeldWrites">Guest writes now waiting past the end of their volume.</param>
 /// <param name="WatchdogUnsafe">True without a watchdog: a write already queued may then land after the deadline.</param>
 /// <param name="WatchdogArmed">A watchdog resets this host unless it is fed.</param>
-/// <param name="SizeBytes">All that volumes can have; null while unknown.</param>
-/// <param name="ReserveBytes">Kept for running guests.</param>
-/// <param name="SecondsToFull">At the rate of the last minutes; null while nothing is allocated.</param>
+/// <param name="SizeBytes">The total space available to volumes; null while unknown.</param>
+/// <param name="ReserveBytes">The space that is reserved for running guests.</param>
+/// <param name="SecondsToFull">
+/// The time until the pool is full at the recent allocation rate; null while nothing is being allocated.
+/// </param>
 /// <param name="SpaceLevel">0 ample, 1 low, 2 soon full, 3 only the reserve left, 4 full.</param>
 /// <param name="Devices">The domain's multipath devices.</param>
-/// <param name="GuestsOnStorageError">Watched guests that stand because their storage failed.</param>
+/// <param name="GuestsOnStorageError">Watched guests that are paused on a storage error.</param>
 /// <param name="PeersReached">Other hosts that this one reaches over the network; null while that is not known.</param>
-/// <param name="PeersUnreachable">Living hosts that this one does not reach; null while that is not known.</param>
+/// <param name="PeersUnreachable">Live hosts that this host cannot reach; null while unknown.</param>
 /// <param name="IsInterim">This node is SPM, but a deposed one may still write.</param>
 public sealed record NodeReadings(
     string Role,

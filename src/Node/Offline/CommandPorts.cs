@@ -10,17 +10,17 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>What commands that run without a node need of this host.</summary>
+/// <summary>Provides the host services that offline commands need.</summary>
 static class CommandPorts
 {
-    /// <summary>For verbs that run without a node; what killed ones left there is removed first.</summary>
+    /// <summary>The temporary directory of offline commands. Leftovers of killed commands are removed on first use.</summary>
     internal static readonly Lazy<string> Scratch = new(() =>
     {
         QemuImager.RemoveLeftovers(Path.GetTempPath());
         return Path.GetTempPath();
     });
 
-    /// <summary>Disks in and out of a pool through its nodes; the files are this host's.</summary>
+    /// <summary>Imports and exports local files through a pool's nodes.</summary>
     public static RemoteTransfer OpenRemoteTransfer(string url) => new RemoteTransfer(
         url,
         async (source, stop) => source.Format == DiskFormat.Raw ? new RawFileDisk(source)
@@ -31,7 +31,7 @@ static class CommandPorts
             await QemuTransfer.ConvertAsync(new UnixVolumeServer(), Scratch.Value, source, path, format, progress, stop);
         });
 
-    /// <summary>What a file needs as a volume of a domain with oVirt's extents.</summary>
+    /// <summary>Measures the space that an image file would need as a volume, with oVirt's extent size.</summary>
     public static async Task<MeasureReply> MeasureAsync(ImageSource source, CancellationToken stop) => SizeRequirement.Of(
         source.VirtualSizeBytes, await QemuTransfer.MeasureAsync(new UnixVolumeServer(), Scratch.Value, source, VolumeFormat.Cow, stop),
         GrowthPolicy.Default, DomainLimits.ExtentBytes);

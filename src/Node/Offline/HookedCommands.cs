@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>What a command asks of a domain without a node; hooks are told of what changes, before any lease is taken and after it is given back.</summary>
+/// <summary>Runs the hooks of an offline command, before it acquires any lease and after it has released them.</summary>
 sealed class HookedCommands(IStoragePool pool, PoolHooks hooks) : IStoragePool
 {
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
@@ -13,8 +13,8 @@ sealed class HookedCommands(IStoragePool pool, PoolHooks hooks) : IStoragePool
     public ValueTask DisposeAsync() => pool.DisposeAsync();
 }
 
-/// <summary>The same for disks that come in.</summary>
-/// <param name="look">Answers what only reads.</param>
+/// <summary>Runs the hooks of an offline import.</summary>
+/// <param name="look">Serves the read-only requests that the hooks need.</param>
 sealed class HookedTransfer(IFileTransfer transfer, PoolHooks hooks, IStoragePool look) : IFileTransfer
 {
     public Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>

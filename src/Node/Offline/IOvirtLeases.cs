@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>The leases of a domain that only oVirt leads so far: its hosts' and its SPM's, without any record of ours.</summary>
+/// <summary>The host id and SPM leases of an oVirt domain that has not been adopted, and so has no ovirt-spm records.</summary>
 interface IOvirtLeases : IHostIds
 {
     string Lockspace { get; }
@@ -13,9 +13,9 @@ interface IOvirtLeases : IHostIds
 
     long SpmLeaseOffset { get; }
 
-    /// <summary>R7, as for a pool of ours.</summary>
+    /// <summary>R7: locks a host id's sector against other processes on this machine.</summary>
     bool TryLockHostId(int hostId);
 
-    /// <summary>R8, as for a pool of ours.</summary>
+    /// <summary>R8: completes when no write is in flight.</summary>
     Task WhenAllWritesReturnedAsync();
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>A host of the pool that holds a host id for one verb, and nothing else.</summary>
+/// <summary>Holds an offline host id for the duration of one command, without the SPM lease.</summary>
 static class OfflineHost
 {
     public static async Task<T> RunAsync<T>(

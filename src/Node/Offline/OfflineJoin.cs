@@ -2,21 +2,21 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>Finds a host id for an offline verb and joins with it (R20).</summary>
+/// <summary>Finds a host id for an offline command and acquires it (R20).</summary>
 static class OfflineJoin
 {
-    /// <exception cref="Refusal">All of these host ids are in use, or none of them can be believed.</exception>
+    /// <exception cref="Refusal">Every offline host id is in use or damaged.</exception>
     public static async Task<Membership> JoinAsync(IControlArea ground, OfflinePorts ports, OfflineRetry patience, CancellationToken stop)
     {
-        // Its io timeout is 1 s whatever the pool's is: the sectors of these ids were initialised with it, so joining takes seconds, and the lease
-        // of a verb that is killed ends soon.
+        // Offline host ids are initialized with T = 1 s, regardless of the pool's T. Joining thus takes seconds, and the lease of a killed
+        // command expires quickly.
         var timing = new LeaseTiming(TimeSpan.FromSeconds(1), ground.Timing.WatchdogTimeout);
         while (true)
         {
             Refusal? last = null;
             foreach (var id in await OrderAsync(ground, ports))
             {
-                // A verb may take as long as a copy does: no step of it is too long.
+                // Do not limit the duration of a step, because a command may copy a whole disk.
                 var guard = ground.RefusesLateWrites && ports.KillTimer is { } timer ? new DeadlineEnforcer(WatchdogKind.None, new ServerFence(), timer(), TimeSpan.MaxValue) : null;
                 var membership = new Membership(ground, ports.Identity(id), timing, ports.BootClock, ports.Choice, guard: guard);
                 try
@@ -32,7 +32,7 @@ static class OfflineJoin
                 {
                     last = refused;
                 }
-                // R7's lock on an id that is not used would keep other verbs from it.
+                // R7: unlock the unused id, so that other commands can take it.
                 membership.UnlockSector();
             }
             if (last is { Code: RefusalCode.Damaged } || !await patience.WaitAsync("other offline commands"))
@@ -45,8 +45,8 @@ static class OfflineJoin
     }
 
     /// <summary>
-    /// First what a crashed verb of this machine left, above all the one that has the SPM lease: under its own name and with R7's
-    /// lock in hand that life is over, so nobody has to wait until it is proven dead.
+    /// Prefers the ids that a crashed command on this machine left held, starting with the owner of the SPM lease. The same lease name and
+    /// the lock of R7 prove that the command is gone, so there is no wait until it is proven dead.
     /// </summary>
     static async Task<IEnumerable<int>> OrderAsync(IControlArea ground, OfflinePorts ports)
     {
@@ -58,7 +58,9 @@ static class OfflineJoin
         return Enumerable.Range(OfflineHostIds.First, OfflineHostIds.Last - OfflineHostIds.First + 1).OrderBy(Rank).ToList();
     }
 
-    /// <summary>R11: an id whose activation map is another machine's, or cannot be believed, is not adopted. There are others.</summary>
+    /// <summary>
+    /// R11: rejects a host id whose activation map is damaged or has another machine's entries. The caller then tries the next id.
+    /// </summary>
     static async Task<bool> MayUseMapAsync(IControlArea ground, HostIdentity identity)
     {
         var own = await StoredActivations.ReadAsync(ground, identity.HostId);

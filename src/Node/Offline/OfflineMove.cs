@@ -3,8 +3,8 @@ using OvirtSpm.Formats.Journal;
 namespace OvirtSpm.Node.Offline;
 
 /// <summary>One of the two domains of a move.</summary>
-/// <param name="Path">What the user called it.</param>
-/// <param name="Storage">Closed with it.</param>
+/// <param name="Path">The domain's location, as the user specified it.</param>
+/// <param name="Storage">Disposed with this object.</param>
 sealed record MoveEnd(
     string Path, IDisposable Storage, Func<Task<Guid>> IdentifyAsync,
     Func<OfflinePorts, bool, CancellationToken, Task<OfflinePool>> OpenAsync)
@@ -20,7 +20,7 @@ static class OfflineMove
     public static async Task<VolumeReply> RunAsync(
         MoveEnd from, MoveEnd to, OfflinePorts ports, string reference, bool wait, IProgress<double> progress, CancellationToken stop)
     {
-        // Before anything is taken: of one domain, the second SPM would wait for the first.
+        // Check before acquiring any lease: if both ends were the same domain, the second acquisition would wait for the first.
         var (here, there) = (await from.IdentifyAsync(), await to.IdentifyAsync());
         if (here == there)
         {

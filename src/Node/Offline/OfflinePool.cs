@@ -2,7 +2,9 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>The pool of one command without a node: joins with a host id that no node has, takes the SPM lease, renews, gives both back (R20).</summary>
+/// <summary>
+/// The pool of an offline command. It acquires an offline host id and the SPM lease, and holds both until it is disposed (R20).
+/// </summary>
 sealed class OfflinePool : IStoragePool
 {
     readonly OfflineSpm spm;
@@ -15,13 +17,13 @@ sealed class OfflinePool : IStoragePool
         writing = term.RunAsync();
     }
 
-    /// <summary>For what is not a request: files and other domains.</summary>
+    /// <summary>For operations that are not pool requests, such as file transfers and moves.</summary>
     public ILeadingPool Pool { get; }
 
     public int HostId => spm.Membership.Identity.HostId;
 
     /// <param name="wait">When the SPM does not answer, wait until it is proven dead.</param>
-    /// <exception cref="Refusal">A living SPM (named with its URL), no free offline host id, or a domain that cannot be believed.</exception>
+    /// <exception cref="Refusal">An SPM is alive, no offline host id is free, or the domain is damaged.</exception>
     public static async Task<OfflinePool> OpenAsync(
         IControlArea ground, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin,
         Func<ITerm, Membership, Task<ILeadingPool>> lead, CancellationToken stop)
@@ -38,7 +40,7 @@ sealed class OfflinePool : IStoragePool
                 var failed => throw Refusal.Damaged(
                     $"the SPM lease was acquired, but the takeover failed: {((TermStart.Failed)failed).Why}"),
             }, stop);
-            // Its writer runs from here on: what is brought to its end needs it.
+            // The constructor starts the metadata writer, which the recovery needs.
             var opened = new OfflinePool(spm, term, await lead(term, membership));
             await opened.Pool.RecoverOnceAsync();
             return opened;
@@ -60,7 +62,7 @@ sealed class OfflinePool : IStoragePool
         await spm.DisposeAsync();
     }
 
-    /// <summary>R23: not beside a host that has no record of ours, unless it is proven dead.</summary>
+    /// <summary>R23: fails if a host without an ovirt-spm record holds a host id, unless it is proven dead.</summary>
     static async Task RefuseStrangersAsync(
         IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
     {

@@ -3,13 +3,18 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>What an offline verb needs of the machine.</summary>
-/// <param name="Identity">Who the verb is under a host id; the same on this machine every time, so that a crashed one is followed at once.</param>
-/// <param name="Say">A line for the person who waits.</param>
+/// <summary>The host services that an offline command uses.</summary>
+/// <param name="Identity">
+/// The command's identity for a host id. It is constant on a machine, so the next command can reuse a crashed one's id without waiting.
+/// </param>
+/// <param name="Say">Prints a progress message for the user.</param>
 sealed record OfflinePorts(
     TimeProvider BootClock, TimeProvider WallClock, IChoice Choice, Func<int, HostIdentity> Identity, Func<IExtentSpace, IVolumeImager> Imager, Action<string> Say)
 {
-    /// <summary>Ends a verb that was stopped (Ctrl-Z) while it led a pool on files: its successor waits for its locks. Null: nothing does.</summary>
+    /// <summary>
+    /// Kills a command that is suspended (Ctrl-Z) while it is SPM of a file domain, because its successor needs its locks. Null for no
+    /// timer.
+    /// </summary>
     public Func<IKillTimer>? KillTimer { get; init; }
 
     public LineLog Log => new((_, line) => Say(line));

@@ -1,6 +1,8 @@
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>How long one offline verb waits for others: each holds the pool for seconds, so a bounded wait is kinder than "try again".</summary>
+/// <summary>
+/// Makes an offline command wait a limited time for others instead of failing, since each usually holds the pool for seconds.
+/// </summary>
 sealed class OfflineRetry(OfflinePorts ports, CancellationToken stop)
 {
     static readonly TimeSpan SaysAfter = TimeSpan.FromSeconds(5);
@@ -22,7 +24,7 @@ sealed class OfflineRetry(OfflinePorts ports, CancellationToken stop)
             said = true;
             ports.Say($"waiting for {forWhom}, {Limit.TotalSeconds:0} s at most …");
         }
-        // Verbs in step would keep meeting: the pauses differ.
+        // Add jitter, so that concurrent commands do not keep colliding.
         await Task.Delay(TimeSpan.FromMilliseconds(200 + ports.Choice.Pick(300, "pause before asking again, ms")), ports.BootClock, stop);
         return true;
     }

@@ -2,7 +2,7 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>One verb's time under a host id that no node has, and as SPM (R20): joined, renewed, led, and everything given back.</summary>
+/// <summary>Acquires, renews and releases the host id and the SPM lease of an offline command (R20).</summary>
 sealed class OfflineSpm : IAsyncDisposable
 {
     internal static readonly TimeSpan FenceMargin = TimeSpan.FromMilliseconds(200);
@@ -24,16 +24,18 @@ sealed class OfflineSpm : IAsyncDisposable
 
     public Membership Membership { get; }
 
-    /// <exception cref="Refusal">No host id for offline verbs is free, or none can be believed.</exception>
+    /// <exception cref="Refusal">Every offline host id is in use or damaged.</exception>
     public static async Task<OfflineSpm> JoinAsync(IControlArea ground, OfflinePorts ports, CancellationToken stop)
     {
         var patience = new OfflineRetry(ports, stop);
         return new OfflineSpm(ground, ports, patience, await OfflineJoin.JoinAsync(ground, ports, patience, stop));
     }
 
-    /// <summary>Takes the lease and does what is to be done under it. The fence holds until this object is disposed, if it was done.</summary>
+    /// <summary>
+    /// Acquires the SPM lease and runs an action under it. On success, the fence stays valid until this object is disposed.
+    /// </summary>
     /// <param name="wait">When the owner does not answer, wait until it is proven dead.</param>
-    /// <exception cref="Refusal">Somebody else is SPM, or may be.</exception>
+    /// <exception cref="Refusal">Another host is, or may be, the SPM.</exception>
     public async Task<T> LeadAsync<T>(bool wait, Func<PoolFence, Task<Led<T>>> act, CancellationToken stop)
     {
         var minimum = 0ul;
@@ -55,7 +57,7 @@ sealed class OfflineSpm : IAsyncDisposable
                 case Led<T>.Done done:
                     return done.Result;
                 case Led<T>.EpochNotAbove not:
-                    minimum = not.EpochOnDisk; // R22
+                    minimum = not.EpochOnDisk; // R22: retry with a lease version above the epoch on disk.
                     break;
             }
             await Membership.Guard.EndAsync(fence, ground.WhenControlWritesReturnedAsync);
@@ -66,7 +68,7 @@ sealed class OfflineSpm : IAsyncDisposable
             + "another SPM is active. Use --url, or try again when it has stopped.");
     }
 
-    /// <summary>R8: first the lease, once no write under it is on its way, then the host id. The storage is closed.</summary>
+    /// <summary>R8: waits for all writes, releases the lease and then the host id, and closes the storage.</summary>
     public async ValueTask DisposeAsync()
     {
         fence?.Close("the command has finished");
@@ -99,7 +101,9 @@ sealed class OfflineSpm : IAsyncDisposable
         }
     }
 
-    /// <summary>Other offline verbs are waited for: each holds the pool for seconds. A node that is SPM is not: it answers with --url.</summary>
+    /// <summary>
+    /// Waits for other offline commands, which hold the lease for seconds, but not for a node: the user can reach that with --url.
+    /// </summary>
     async Task<AcquireOutcome> AcquireAsync(AcquireOptions options, CancellationToken stop)
     {
         while (true)
@@ -144,7 +148,7 @@ sealed class OfflineSpm : IAsyncDisposable
             : $"host {hostId}";
 }
 
-/// <summary>What one try under the SPM lease came to.</summary>
+/// <summary>The outcome of one attempt under the SPM lease.</summary>
 abstract record Led<T>
 {
     public sealed record Done(T Result) : Led<T>;

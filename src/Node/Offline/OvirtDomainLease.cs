@@ -2,8 +2,11 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Offline;
 
-/// <summary>A host id and the SPM lease of a domain without records of ours, for one verb: no record, no map, only what sanlock sees.</summary>
-/// <remarks>R22, R23: taken only when nobody else is in the domain; with the lease held, no VDSM can become SPM meanwhile.</remarks>
+/// <summary>
+/// Holds a host id and the SPM lease of an unadopted oVirt domain for one command. It writes only sanlock's structures, and no host record
+/// or activation map.
+/// </summary>
+/// <remarks>R22, R23: the lease is acquired only if no other host uses the domain. While it is held, VDSM cannot become SPM.</remarks>
 sealed class OvirtDomainLease
 {
     readonly IOvirtLeases domain;
@@ -18,11 +21,11 @@ sealed class OvirtDomainLease
         renewal = keeper.RunAsync(renewing.Token);
     }
 
-    /// <summary>What every write of the tenure asks.</summary>
+    /// <summary>Must be checked before every write under this lease.</summary>
     public PoolFence Fence { get; private set; } = null!;
 
-    /// <param name="what">What is not done when it is refused, e.g. "the domain is not adopted".</param>
-    /// <exception cref="Refusal">A host is in the domain, the SPM lease is held, or a lease cannot be believed.</exception>
+    /// <param name="what">The start of the error messages, e.g. "the domain is not adopted".</param>
+    /// <exception cref="Refusal">Another host uses the domain, the SPM lease is held, or a lease is damaged.</exception>
     public static async Task<OvirtDomainLease> TakeAsync(IOvirtLeases domain, OfflinePorts ports, AdoptionOptions options, string what, CancellationToken stop)
     {
         what = $"{domain.Path}: {what}";
@@ -31,7 +34,7 @@ sealed class OvirtDomainLease
         var identity = Seat(domain, ports, held) ?? throw Refusal.Conflict(
             $"{what}: the host ids for offline commands ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use by other hosts or by "
                 + "another command on this host. Try again when it has finished.");
-        // Under our own name and with R7's lock in hand, a crashed verb's life is over.
+        // Ignore this command's own id: the same lease name and the lock of R7 prove that its previous holder is gone.
         held = [.. held.Where(holder => holder.HostId != identity.HostId)];
         if (held is [var first, ..] && !options.Wait)
         {
@@ -61,7 +64,7 @@ sealed class OvirtDomainLease
             await tenure.LeadAsync(ports, options.Wait, what, stop);
             foreach (var holder in await watch.HeldAsync())
             {
-                // Whoever came while we joined; those that were watched and are dead stand there as before.
+                // Detect hosts that joined in the meantime. The sectors of those that were proven dead are unchanged.
                 if (holder.HostId != identity.HostId && !held.Any(dead => dead.IsSameLife(holder)))
                 {
                     throw Refusal.Conflict($"{what}: {holder.Name} has joined in the meantime: oVirt uses this domain (R23). "
@@ -77,7 +80,7 @@ sealed class OvirtDomainLease
         }
     }
 
-    /// <summary>R8: the lease first, once no write under it is on its way, then the host id.</summary>
+    /// <summary>R8: waits for all writes, then releases the lease and the host id, in that order.</summary>
     public async Task LeaveAsync()
     {
         Fence?.Close("the command has finished");
@@ -112,7 +115,7 @@ sealed class OvirtDomainLease
         Fence = new PoolFence(version, margin => lease.MayWrite(version, margin), OfflineSpm.FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);
     }
 
-    /// <summary>What a crashed verb of this machine left comes first; then an id that nobody holds. R7's lock is taken with it.</summary>
+    /// <summary>Chooses and locks a host id (R7). An id left by a crashed command on this machine is preferred to a free one.</summary>
     static HostIdentity? Seat(IOvirtLeases domain, OfflinePorts ports, IReadOnlyList<HostHolder> held)
     {
         var names = held.ToDictionary(holder => holder.HostId, holder => holder.Lease?.Resource.ToString());

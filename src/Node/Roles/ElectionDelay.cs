@@ -1,24 +1,26 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>How long a host leaves a lease that it could take to others. Pure.</summary>
+/// <summary>Computes how long a host defers to others before it competes for an available SPM lease.</summary>
 /// <remarks>
-/// Two that try at once outvote each other and pause at random; whoever should not win therefore waits. It never waits for ever:
-/// a wait ends, whatever happened to the one it was for.
+/// Simultaneous ballots abort each other and back off at random, so less suitable hosts start later. The delay is bounded, in case the
+/// preferred host fails.
 /// </remarks>
 static class ElectionDelay
 {
-    /// <summary>What the named successor has for reading a message and taking the lease.</summary>
+    /// <summary>The time that a designated successor gets to receive the notice and acquire the lease.</summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
 
-    /// <summary>A sick SPM is better than none, but only after everybody else had the chance.</summary>
+    /// <summary>An unhealthy SPM is better than none, but all other hosts get their chance first.</summary>
     public static readonly TimeSpan SickWait = TimeSpan.FromSeconds(10);
 
-    /// <param name="version">Of the lease as it stands there.</param>
-    /// <param name="notice">The last one that was heard.</param>
-    /// <param name="deference">What a host with a higher preference has for seeing the lease, too.</param>
-    /// <param name="highestPreference">Among the others that live and are not in maintenance; 0 when there are none.</param>
-    /// <param name="sick">Or cut off from the others (R32).</param>
-    /// <returns>Null: not at all.</returns>
+    /// <param name="version">The current version of the lease.</param>
+    /// <param name="notice">The last handover notice received.</param>
+    /// <param name="deference">The time that a host with a higher preference needs to notice the available lease.</param>
+    /// <param name="highestPreference">
+    /// The highest preference of the other live hosts that are not in maintenance; 0 if there are none.
+    /// </param>
+    /// <param name="sick">This host has slow storage, or is isolated on the network (R32).</param>
+    /// <returns>Null if this host must not compete.</returns>
     public static TimeSpan? Wait(int self, ulong version, HandOverNotice? notice, HostPreferences wishes, TimeSpan deference, int highestPreference, bool sick) =>
         wishes.Maintenance ? null
         : notice is { Successor: var named } && notice.Epoch == version && named == self ? TimeSpan.Zero

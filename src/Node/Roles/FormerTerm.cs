@@ -3,17 +3,19 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>What the pool's history says of the SPM before this one. Pure.</summary>
+/// <summary>Builds the event that describes how the previous SPM's term ended.</summary>
 static class FormerTerm
 {
-    /// <summary>A domain is made with this one: whoever gets the lease in the same version gives it back at once and takes a higher one (R22).</summary>
+    /// <summary>
+    /// The epoch of a new domain. A host that acquires this lease version releases it immediately and acquires a higher one (R22).
+    /// </summary>
     const ulong EpochOfCreation = 1;
 
-    /// <param name="before">The last look at the lease before it was taken.</param>
-    /// <param name="owner">What its owner is called.</param>
-    /// <param name="silent">Since that one was last seen to renew; null when that is not known.</param>
-    /// <param name="heard">The last notice of a hand-over.</param>
-    /// <returns>Null when there was none.</returns>
+    /// <param name="before">The state of the lease before this host acquired it.</param>
+    /// <param name="owner">The previous owner's display name.</param>
+    /// <param name="silent">The time since its last observed renewal; null if unknown.</param>
+    /// <param name="heard">The last handover notice received.</param>
+    /// <returns>Null if no previous SPM is known.</returns>
     public static PoolEvent? Describe(LeaderView? before, string owner, TimeSpan? silent, HandOverNotice? heard, bool isDeposed = false)
     {
         if (before is not { IsReadable: true, OwnerId: > 0, LeaseVersion: > EpochOfCreation })

@@ -1,20 +1,22 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>Is this host fit to be SPM: do its renewals and its commits come back in reasonable time?</summary>
-/// <remarks>Called from the renewal loop and from the pool's worker; asked by the role and by peers.</remarks>
+/// <summary>Tracks whether this host's renewals and commits are fast enough for it to be SPM.</summary>
+/// <remarks>Thread-safe: the renewal loop and the pool's worker update it, and the role loop and handover notices read it.</remarks>
 sealed class HostHealth(LeaseTiming timing, TimeProvider clock, ILeaseObserver? next = null) : ILeaseObserver
 {
-    /// <summary>After stepping down as sick: without commits nothing shows that they would be fast again.</summary>
+    /// <summary>
+    /// How long a host stays unfit after stepping down for slowness. A follower makes no commits that could show its recovery.
+    /// </summary>
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
 
     readonly Lock guard = new();
     SlownessCounter renewals, commits;
     TimeSpan? recoversAt;
 
-    /// <summary>Half an I/O timeout, at least a second: what takes longer is on its way to fail.</summary>
+    /// <summary>The threshold for a slow operation: half the I/O timeout, but at least a second.</summary>
     public TimeSpan SlowAfter => timing.IoTimeout / 2 > TimeSpan.FromSeconds(1) ? timing.IoTimeout / 2 : TimeSpan.FromSeconds(1);
 
-    /// <summary>Why this host should not be SPM; null when it is well.</summary>
+    /// <summary>Why this host should not be SPM; null if it is healthy.</summary>
     public string? Illness
     {
         get

@@ -1,8 +1,8 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>What the network between the hosts looks like from this one. Advice: the lease decides.</summary>
+/// <summary>This host's view of network reachability. It is only advisory; the lease determines the SPM.</summary>
 interface INetworkSight
 {
-    /// <summary>Null: nothing is known, as without messages.</summary>
+    /// <summary>Null if unknown, for example while messaging is not running.</summary>
     NetworkSight? Now { get; }
 }

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>What carries messages between hosts, for as long as a node runs.</summary>
+/// <summary>The messaging between hosts. It runs for the lifetime of the node.</summary>
 interface IPeerMessages : INetworkSight
 {
-    /// <summary>Other hosts that live, by host id: whether this one reaches them over the network.</summary>
+    /// <summary>For the host id of each other live host, whether this host can reach it over the network.</summary>
     IReadOnlyDictionary<int, bool> Reaches { get; }
 
-    /// <summary>The hosts of the pool by their keys.</summary>
+    /// <summary>Authenticates the pool's hosts by their keys.</summary>
     IMembers Members { get; }
 
     /// <inheritdoc cref="HostReply.Tls"/>
     string? TlsOf(int host, ulong generation);
 
-    /// <summary>Gives this host a new key. Ends when it is shown, up to half a minute later.</summary>
+    /// <summary>Rotates this host's key. Completes when the new key is in use, which takes up to about 30 s.</summary>
     Task RekeyAsync();
 }

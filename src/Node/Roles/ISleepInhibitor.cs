@@ -1,17 +1,17 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>R26: whoever puts this machine to sleep, and waits a moment for those who asked it to.</summary>
+/// <summary>R26: the system service that suspends this machine, and lets clients delay a suspend.</summary>
 interface ISleepInhibitor
 {
-    /// <exception cref="IOException">It does not answer.</exception>
+    /// <exception cref="IOException">The service does not respond.</exception>
     Task<ISleepManager> ConnectAsync(CancellationToken stop);
 }
 
-/// <summary>A connection that hears of every sleep from its begin on. One call at a time.</summary>
+/// <summary>A connection that reports every suspend from the time it is opened. Calls must not overlap.</summary>
 interface ISleepManager : IDisposable
 {
-    /// <summary>From now on the machine waits before it sleeps, until <see cref="LetGo"/>.</summary>
-    /// <exception cref="IOException">Refused, or no answer.</exception>
+    /// <summary>Takes a lock that delays a suspend until <see cref="LetGo"/> is called.</summary>
+    /// <exception cref="IOException">The service refused or did not respond.</exception>
     Task InhibitAsync(CancellationToken stop);
 
     void LetGo();

@@ -1,29 +1,34 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>R32: an SPM that most others cannot reach leaves the role to one that more of them can. Pure; one for each life of a host id.</summary>
+/// <summary>
+/// R32: decides when an SPM that is isolated on the network should step down for a better connected host. Each generation of a host id has
+/// its own instance.
+/// </summary>
 /// <remarks>
-/// The host that reaches most never gives the role away, so after the last change of the network it moves once. Where everybody is cut
-/// off alike nobody reaches more, and nothing moves.
+/// The best connected host never steps down, so the role stops moving once the network is stable. If all hosts are equally isolated, it
+/// does not move at all.
 /// </remarks>
 sealed class Isolation
 {
-    /// <summary>Before an SPM gives the role away. Hosts miss each other about 5 s after the last message: 10 s in all.</summary>
+    /// <summary>How long the isolation must last before the SPM steps down. Failure detection takes about 5 s more.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>An SPM that is cut off, and leads since nobody else did, tries no sooner whether somebody does.</summary>
+    /// <summary>How long an isolated host keeps the role after no other host took it, before it tries to step down again.</summary>
     public static readonly TimeSpan Kept = TimeSpan.FromMinutes(5);
 
-    /// <summary>Before a host whose network failed asks for the role because it is preferred: the network may fail again.</summary>
+    /// <summary>How long a preferred host waits after its isolation before it requests the role, in case the network fails again.</summary>
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
 
     TimeSpan? since, last, keptUntil;
     ulong? givenAway;
     NetworkSight? seen;
 
-    /// <summary>More than half of the others are not reached, and one of them reaches more. This host leaves a free lease to others first.</summary>
+    /// <summary>
+    /// This host reaches fewer than half of the others, and another host reaches more. It then defers to them in elections.
+    /// </summary>
     public bool IsCutOff => since is not null;
 
-    /// <summary>For people; null unless it has lasted.</summary>
+    /// <summary>A warning for the operator; null until the isolation has lasted for <see cref="Patience"/>.</summary>
     public string? Problem { get; private set; }
 
     public void Look(TimeSpan now, NetworkSight? sight)
@@ -36,18 +41,18 @@ sealed class Isolation
             : null;
     }
 
-    /// <param name="epoch">One above that of the term that was given away: nobody has led since.</param>
+    /// <param name="epoch">The new epoch. If it directly follows the one that this host gave up, no other host took the role.</param>
     public void BeginTerm(TimeSpan now, ulong epoch) => keptUntil = IsCutOff || epoch == givenAway + 1 ? now + Kept : null;
 
-    /// <returns>Why the SPM should give the role away; null while it should not.</returns>
+    /// <returns>Why the SPM should step down; null if it should not.</returns>
     public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil ? null
         : $"this host reaches {seen!.Reached} of {seen.Others} other hosts over the network, and another host reaches {seen.MostReachedElsewhere}";
 
     public void GiveAway(ulong epoch) => givenAway = epoch;
 
-    /// <summary>The lease is as this host gave it away. If nobody else takes it, this host does, also in maintenance.</summary>
+    /// <summary>No host has acquired the lease since this one stepped down. This host then takes it back, even in maintenance.</summary>
     public bool IsUntaken(ulong version) => version == givenAway;
 
-    /// <summary>The network of this host is well, and has been for a while.</summary>
+    /// <summary>True if this host has not been isolated within <see cref="Recovery"/>.</summary>
     public bool IsWell(TimeSpan now) => !(now - last < Recovery);
 }

@@ -1,22 +1,24 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>What hosts say on the LUN about how many others they reach: when this one has to, and how old the others' words are at most. Pure.</summary>
-/// <remarks>Clocks of two hosts are never compared: a report is as old as the last look that did not show it yet.</remarks>
+/// <summary>
+/// Tracks the reachability counts that hosts publish on the LUN: when this host's is due, and the maximum age of the others'.
+/// </summary>
+/// <remarks>The clocks of different hosts are never compared. A report is dated to the last read that did not yet show it.</remarks>
 sealed class NetworkReports
 {
     readonly Dictionary<int, Report> heard = [];
     (int Reached, TimeSpan At)? said;
 
-    /// <summary>Before it says that it reaches more in a network that is whole: nobody waits for that.</summary>
+    /// <summary>The minimum interval for publishing a higher count in a healthy network, where no host is waiting for it.</summary>
     static readonly TimeSpan NoHurry = TimeSpan.FromSeconds(10);
 
-    /// <param name="isWhole">This host misses nobody, and nobody that it reaches tells of anybody missed.</param>
+    /// <param name="isWhole">This host reaches all others, and gossip reports no unreachable member.</param>
     public bool IsDue(TimeSpan now, int reached, bool isWhole) => said is not { } last || reached < last.Reached
         || (isWhole ? reached != last.Reached && now - last.At >= NoHurry : now - last.At >= NetworkSight.SaidEvery);
 
     public void Said(TimeSpan now, int reached) => said = (reached, now);
 
-    /// <param name="sequence">Counts what that host wrote.</param>
+    /// <param name="sequence">The sequence number of that host's member record.</param>
     public void Read(TimeSpan now, int host, ulong sequence, int reaches)
     {
         var known = heard.TryGetValue(host, out var last);
@@ -27,6 +29,6 @@ sealed class NetworkReports
         ? new SeenHost(isReached, mayLead, report.Reaches, now - notBefore)
         : new SeenHost(isReached, mayLead, 0, TimeSpan.MaxValue);
 
-    /// <param name="NotBefore">The last look that did not show it; null: it was there at the first.</param>
+    /// <param name="NotBefore">The time of the last read that did not show this report; null if the first read already did.</param>
     readonly record struct Report(ulong Sequence, int Reaches, TimeSpan? NotBefore, TimeSpan ReadAt);
 }

@@ -2,18 +2,18 @@ namespace OvirtSpm.Node.Roles;
 
 public enum RoleName
 {
-    /// <summary>Takes or re-takes its host id; serves nothing new.</summary>
+    /// <summary>Acquiring or reacquiring its host id. No new volumes are activated.</summary>
     Joining,
 
-    /// <summary>An HSM: another host is SPM, or nobody is yet.</summary>
+    /// <summary>An HSM: another host is the SPM, or there is none.</summary>
     Following,
 
     /// <summary>Tries to become SPM.</summary>
     Campaigning,
 
-    /// <summary>SPM.</summary>
+    /// <summary>Serving as the SPM.</summary>
     Leading,
 
-    /// <summary>Was asked to stop: answers what it accepted, then hands over.</summary>
+    /// <summary>Ending its term: it completes the accepted requests, then releases the lease.</summary>
     Draining,
 }

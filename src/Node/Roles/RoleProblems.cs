@@ -2,10 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>What keeps a host from its role, for people. Each kind is told once in the log, and shown for as long as it lasts.</summary>
+/// <summary>Warnings about the election and the SPM role. Each is logged once, and shown in the status while it lasts.</summary>
 sealed class RoleProblems(TimeProvider clock, ILogger log)
 {
-    /// <summary>What is tried again is tried within this time: afterwards it is over, or somebody else does it.</summary>
+    /// <summary>How long a one-time failure is shown. By then, the operation has been retried or another host has done it.</summary>
     static readonly TimeSpan Lasts = TimeSpan.FromMinutes(1);
 
     readonly Lock gate = new();
@@ -24,13 +24,13 @@ sealed class RoleProblems(TimeProvider clock, ILogger log)
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
-    /// <param name="problem">Null when it is over.</param>
+    /// <param name="problem">The warning; null clears it.</param>
     public void Set(RoleProblem kind, string? problem) => Put(kind, problem, TimeSpan.MaxValue);
 
-    /// <summary>Something that did not work and has no end that anybody sees.</summary>
+    /// <summary>Records a one-time failure, which expires by itself.</summary>
     public void Note(RoleProblem kind, string problem) => Put(kind, problem, Now + Lasts);
 
-    /// <summary>This host has the role.</summary>
+    /// <summary>Clears all warnings. Called when this host becomes SPM.</summary>
     public void Clear()
     {
         lock (gate)
@@ -70,13 +70,13 @@ enum RoleProblem
     /// <summary>The host records cannot be read.</summary>
     Records,
 
-    /// <summary>The SPM lease was not taken.</summary>
+    /// <summary>The SPM lease could not be acquired.</summary>
     Lease,
 
-    /// <summary>The lease was taken, the pool was not.</summary>
+    /// <summary>The lease was acquired, but the takeover failed.</summary>
     Takeover,
 
-    /// <summary>The lease was not given back.</summary>
+    /// <summary>The lease could not be released.</summary>
     Release,
 
     /// <summary>No other host takes the role over.</summary>

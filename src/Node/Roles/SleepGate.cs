@@ -1,14 +1,14 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>R26: a host that goes to sleep ends its term, and begins none until it is awake.</summary>
-/// <remarks>Passed before the lease is tried for: between "may I?" and the term nobody must be able to say "it does not lead".</remarks>
+/// <summary>R26: makes a host end its term before it suspends, and start none until it has resumed.</summary>
+/// <remarks>The role loop enters the gate before it acquires the lease, so a suspend also waits for a term that is just starting.</remarks>
 sealed class SleepGate
 {
     readonly Lock guard = new();
     TaskCompletionSource? term;
     bool closed;
 
-    /// <summary>Whoever leads looks at once: a machine that goes to sleep waits for seconds only.</summary>
+    /// <summary>Wakes the role loop immediately, because a suspend can be delayed by only a few seconds.</summary>
     public Action Closing { get; set; } = () => { };
 
     public bool IsClosed
@@ -22,7 +22,7 @@ sealed class SleepGate
         }
     }
 
-    /// <returns>False: the lease must be left to others.</returns>
+    /// <returns>False if the host is suspending and must not acquire the lease.</returns>
     public bool TryEnter()
     {
         lock (guard)
@@ -35,7 +35,7 @@ sealed class SleepGate
         }
     }
 
-    /// <summary>The lease was not taken, or everything written under it has returned and it is given back.</summary>
+    /// <summary>Call when the lease was not acquired, or after the term's writes have completed and the lease is released.</summary>
     public void Leave()
     {
         lock (guard)
@@ -45,7 +45,7 @@ sealed class SleepGate
         }
     }
 
-    /// <returns>Completes when no term lasts any more.</returns>
+    /// <returns>A task that completes when the current term, if any, has ended.</returns>
     public Task CloseAsync()
     {
         Task ended;

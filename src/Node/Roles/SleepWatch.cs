@@ -2,15 +2,19 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>R26: keeps this machine awake until the term it may have is over; for as long as the node runs.</summary>
-/// <remarks>A comfort, not the fence: a host that sleeps without it, or sooner, is killed by the kernel's timer when it wakes (R25).</remarks>
-/// <param name="mayExpect">That there is none is worth a warning.</param>
+/// <summary>R26: delays each suspend until this host's SPM term has ended. It runs for the lifetime of the node.</summary>
+/// <remarks>
+/// Safety does not depend on it: if the host suspends anyway and resumes after its deadline, the kernel timer kills the node (R25).
+/// </remarks>
+/// <param name="mayExpect">Warn if no inhibitor is available.</param>
 sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider clock, ILogger log, bool mayExpect = true)
 {
-    /// <summary>logind waits 5 s (InhibitDelayMaxSec) and sleeps then, whoever still holds a lock.</summary>
+    /// <summary>logind suspends after 5 s (InhibitDelayMaxSec), even if locks are still held.</summary>
     public static readonly TimeSpan TermLimit = TimeSpan.FromSeconds(4);
 
-    /// <summary>Without this a logind that died before it said "awake" would keep this host from ever being SPM again.</summary>
+    /// <summary>
+    /// Without this limit, a logind that dies before it reports the resume would keep this host from ever becoming SPM again.
+    /// </summary>
     public static readonly TimeSpan AwakeLimit = TimeSpan.FromSeconds(60);
 
     public static readonly TimeSpan Again = TimeSpan.FromSeconds(60);
@@ -56,11 +60,11 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
             Problem = null;
             while (!await manager.NextAsync(stop))
             {
-                // It woke from a sleep that began before this lock was held.
+                // Ignore the resume from a suspend that began before the lock was taken.
             }
             log.Say("this machine is about to sleep; this node gives up the SPM role first");
             var ended = gate.CloseAsync();
-            // Not given up when the node is asked to stop: its term has to end all the same.
+            // This wait is not cancelled when the node stops, because the term must still end first.
             await Task.WhenAny(ended, Pause.ForAsync(TermLimit, clock, CancellationToken.None));
             log.Tell(ended.IsCompleted ? LogLevel.Information : LogLevel.Warning, ended.IsCompleted ? "not SPM: this machine may sleep"
                 : $"the term has not ended within {TermLimit.TotalSeconds:0} s; this machine sleeps anyway, "
@@ -80,7 +84,7 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
         {
             while (await manager.NextAsync(either.Token))
             {
-                // Said twice.
+                // Ignore a repeated suspend signal.
             }
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)

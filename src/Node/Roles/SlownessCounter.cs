@@ -1,9 +1,9 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>Good and bad events of one kind, and whether they make a host sick. Pure.</summary>
+/// <summary>Counts slow and normal operations, with hysteresis, to decide whether a host is unhealthy.</summary>
 /// <remarks>
-/// Sick when <see cref="SickAt"/> more were bad than good; well again only when all of them are made up for. A single slow write, or
-/// every second one, changes nothing, and a host does not go back and forth.
+/// A host becomes unhealthy when the slow operations lead by <see cref="SickAt"/>, and recovers only when the count is back at 0.
+/// Occasional slow writes, even every second one, change nothing, so the state does not flap.
 /// </remarks>
 readonly record struct SlownessCounter(int Bad, bool IsSick)
 {

@@ -2,20 +2,22 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>Handing the role over: asked for, prepared while this host still serves, and told.</summary>
+/// <summary>Planned handovers: requesting one, preparing the successor while this host still serves, and notifying it.</summary>
 sealed partial class SpmRole
 {
-    /// <summary>How often a host that should rather be SPM asks for it.</summary>
+    /// <summary>How often a preferred host requests the role.</summary>
     static readonly TimeSpan AskInterval = TimeSpan.FromSeconds(60);
 
-    /// <summary>And how long it watches an SPM before it asks the first time, so that a role that just moved may rest.</summary>
+    /// <summary>
+    /// How long this host must have observed a term before that request, so that the role does not move again immediately.
+    /// </summary>
     static readonly TimeSpan RestInterval = TimeSpan.FromSeconds(5);
 
     (int Owner, ulong Version, TimeSpan Since) followed;
     TimeSpan? askedAt;
 
     /// <summary>Asks this SPM to step down.</summary>
-    /// <returns>When the lease is free, or why it is not.</returns>
+    /// <returns>A task that completes when the lease has been released or the handover has failed.</returns>
     /// <exception cref="Refusal">It is not SPM, or is stepping down already.</exception>
     public Task<HandOverEnd> HandOverAsync(int? to, string why)
     {
@@ -36,7 +38,7 @@ sealed partial class SpmRole
         return wanted.Ended;
     }
 
-    /// <summary>A peer tells of a hand-over.</summary>
+    /// <summary>Handles a peer's handover notice.</summary>
     public async Task<HandOverNoticeReply> HearAsync(HandOverNotice notice)
     {
         if (notice.Stage == HandOverStage.Prepare && notice.Successor == membership.Identity.HostId)
@@ -65,13 +67,13 @@ sealed partial class SpmRole
         return new HandOverNoticeReply(true, null);
     }
 
-    /// <summary>Finds somebody who is ready; this host serves on meanwhile.</summary>
+    /// <summary>Finds a successor that is ready. This host keeps serving in the meantime.</summary>
     async Task<Departure?> PrepareAsync(HandOverOrder wanted, ulong epoch)
     {
         var refusals = new List<string>();
         if (succession is not null && await succession.PrepareAsync(wanted.To, epoch, refusals, wanted.Why) is { } successor)
         {
-            // Our own looks leave the lease to it, too.
+            // Make this host's own election loop defer to the successor, too.
             heard = new HandOverNotice(HandOverStage.Prepare, membership.Identity.HostId, epoch, successor.Host);
             return new Departure(wanted, successor);
         }
@@ -83,10 +85,10 @@ sealed partial class SpmRole
         return null;
     }
 
-    /// <summary>An order that came when the term was ending in another way.</summary>
+    /// <summary>Fails a handover request that arrived while the term was ending for another reason.</summary>
     void EndLeftoverOrder() => Interlocked.Exchange(ref order, null)?.End(new HandOverEnd.Stayed("the term ended in the meantime"));
 
-    /// <param name="ends">This process goes: the message must be out before.</param>
+    /// <param name="ends">The node is stopping or the host is suspending, so the notice must be sent before this returns.</param>
     async Task DepartAsync(Departure leaving, ulong epoch, bool released, bool ends)
     {
         if (leaving is not { Successor: { } successor, Order: { } wanted })
@@ -103,12 +105,14 @@ sealed partial class SpmRole
             : new HandOverEnd.Stayed("the lease could not be released"));
         if (ends)
         {
-            // Otherwise not waited for: a successor that is busy answers late, and whoever asks this node meanwhile waits for its next look.
+            // Wait only in this case. A busy successor replies late, which would delay the next poll and the requests that wait for it.
             await telling;
         }
     }
 
-    /// <summary>A host with a higher preference does not take the role from a living SPM; it asks, and not often.</summary>
+    /// <summary>
+    /// Requests a handover, at a limited rate, if this host has a higher preference. It never takes the role from a live SPM.
+    /// </summary>
     void AskForRole(LeaderView seen)
     {
         if ((followed.Owner, followed.Version) != (seen.OwnerId, seen.LeaseVersion))
@@ -127,7 +131,7 @@ sealed partial class SpmRole
             return;
         }
         askedAt = Now;
-        // Not waited for: this very loop takes the lease when the SPM lets go.
+        // Do not await the reply: this loop must keep running to acquire the lease when the SPM releases it.
         _ = AskAsync(owner, $"'{membership.Identity.Name}' is preferred ({wishes.Preference} to {owner.Preference})");
     }
 

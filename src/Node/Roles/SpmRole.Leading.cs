@@ -4,11 +4,13 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>One term: the pool taken over, served, and given back.</summary>
+/// <summary>One SPM term: taking over the pool, serving it, and releasing the lease.</summary>
 sealed partial class SpmRole
 {
-    /// <summary>R26: half of what there is before the machine sleeps. Whoever is not ready then finds the lease released.</summary>
-    /// <remarks>A released lease may be taken at once; one that is left behind only when its owner is proven dead.</remarks>
+    /// <summary>
+    /// R26: half of the time before a suspend is spent on finding a successor. After that, the lease is released without one.
+    /// </summary>
+    /// <remarks>A released lease can be acquired immediately; an abandoned one only after its owner is proven dead.</remarks>
     static readonly TimeSpan SleepPatience = SleepWatch.TermLimit / 2;
 
     HandOverOrder? order;
@@ -17,24 +19,24 @@ sealed partial class SpmRole
     /// <summary>The term ended only so that another could begin.</summary>
     bool isOutdated;
 
-    /// <summary>R25: of the deadline, in which a term must end in order.</summary>
+    /// <summary>R25: the time before the deadline that is reserved for ending the term cleanly.</summary>
     TimeSpan Margin => membership.Ground.Timing.IoTimeout / 2;
 
-    /// <summary>Until the term is over if no renewal follows; a little more, so that it is over then.</summary>
+    /// <summary>The time until the term ends without a renewal, plus 1 ms so that a timer fires after that point.</summary>
     TimeSpan TermLeft => TimeSpan.FromMilliseconds(1) + (membership.Keeper?.Deadline.Margin is { } left && left > Margin ? left - Margin : TimeSpan.Zero);
 
     TimeSpan NextWatch => Least(TermLeft, pace.Requests);
 
     static TimeSpan Least(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    /// <summary>Brings to an end what a former SPM left open, while the term lasts (C8).</summary>
+    /// <summary>Completes or rolls back the operations that a former SPM left open. It runs during the term (C8).</summary>
     public Func<ITerm, CancellationToken, Task>? Recover { get; init; }
 
-    /// <returns>R22: the version that the next attempt must exceed; and whether the pool could not be taken over.</returns>
+    /// <returns>R22: the version that the next attempt must exceed, and whether the takeover failed.</returns>
     async Task<(ulong MinimumVersion, bool Failed)> LeadAsync(ulong version, ResourceLease lease, Task<LeaseLost> lost, CancellationToken stop)
     {
-        // What is left must be enough to get from the question "may I?" to the device, and, when nothing is under way, to end the term in
-        // order before the kernel kills this process at the deadline (R25).
+        // The margin must cover the time from a fence check until the write reaches the device. With no write in flight, it also lets the
+        // term end cleanly before the kernel kills this process at the deadline (R25).
         var fence = new PoolFence(version, margin => lease.MayWrite(version, margin), Margin, clock, lease.ConfirmWithHostIdAsync);
         Departure? leaving = null;
         var unguarded = membership.Guard.Begin(fence, () => membership.Keeper!.Deadline.ExpiresAt);
@@ -42,14 +44,14 @@ sealed partial class SpmRole
         {
             if (unguarded is not null)
             {
-                // R21: others count on being told the truth about this host's watchdog.
+                // R21: other hosts rely on the watchdog that this host advertises, so it must not lead with that disarmed.
                 problems.Note(RoleProblem.Takeover,
                     $"acquired the SPM lease, version {version}, but could not take over the pool: {unguarded}");
                 return (0, true);
             }
             _ = DisarmInTimeAsync(fence).NoteDefects("disarming the watchdog");
             var beginning = pool.BeginAsync(fence);
-            // A takeover whose storage never answers must not outlast the host id: nobody would join again.
+            // Stop waiting for a hung takeover when the host id is lost. Otherwise this node would never rejoin.
             if (await Task.WhenAny(beginning, lost) != beginning)
             {
                 return (0, false);
@@ -73,7 +75,7 @@ sealed partial class SpmRole
         finally
         {
             fence.Close("the term ended");
-            // R8: the lease is given back only when nothing written under it is still on its way.
+            // R8: release the lease only after every write issued under it has completed.
             await Task.WhenAny(membership.Guard.EndAsync(fence, membership.Ground.WhenControlWritesReturnedAsync), lost);
             var released = !lost.IsCompleted && await ReleaseAsync(lease);
             if (leaving is not null)
@@ -83,7 +85,7 @@ sealed partial class SpmRole
         }
     }
 
-    /// <returns>Who was made ready to follow; null when the term ended in another way.</returns>
+    /// <returns>The details of a voluntary step-down, with the successor if there is one; null if the term was lost.</returns>
     async Task<Departure?> ServeAsync(ITerm begun, ResourceLease lease, Task<LeaseLost> lost, CancellationToken stop)
     {
         var epoch = begun.Fence.Epoch;
@@ -115,7 +117,7 @@ sealed partial class SpmRole
                 if (stop.IsCancellationRequested || Sleep.IsClosed)
                 {
                     var why = stop.IsCancellationRequested ? "this node is stopping" : "this machine is going to sleep";
-                    // Now: a moment later the lease is gone, and then this process.
+                    // Record the event now, while this host still holds the lease and can write it.
                     NoteSteppingDown(epoch, why);
                     leaving = await PrepareAsync(new HandOverOrder(null, why), begun, writing, lost) ?? new Departure(null, null);
                     break;
@@ -131,7 +133,7 @@ sealed partial class SpmRole
                     break;
                 }
                 LookAround();
-                // R23: beside a stranger nobody would take the role, not even this host again.
+                // R23: keep the role while another program holds a host id, because no host could acquire it again, including this one.
                 if (isolation.WhyStepDown(Now) is { } cutOff && membership.Strangers().Count == 0)
                 {
                     isolation.GiveAway(epoch);
@@ -160,13 +162,13 @@ sealed partial class SpmRole
             {
                 leaving.StoppedAt = clock.GetTimestamp();
             }
-            // What it has under way asks the fence like everybody else; its commits end with the worker.
+            // Do not wait for the recovery: its writes check the fence like any other, and its commits stop with the worker.
             ending.Cancel();
             begun.StopAccepting();
             await Task.WhenAny(writing, lost);
             log.Tell(begun.Fence.ClosedBecause is null ? LogLevel.Information : LogLevel.Warning, $"no longer SPM: {begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over"}");
             NoteSteppingDown(epoch, begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over");
-            // A look of ours that is still out would be taken for the one after the release.
+            // Wait for a poll in flight, whose stale result could be mistaken for the state after the release.
             await look;
             await outdated;
         }
@@ -186,7 +188,7 @@ sealed partial class SpmRole
     void NoteTerm(ulong epoch, bool isInterim)
     {
         steppedDown = false;
-        // What this life of the host did as SPM is told already.
+        // This generation has already logged the end of its own earlier term.
         if (former is { } seen && (seen.OwnerId, seen.Generation) != (membership.Identity.HostId, membership.Generation))
         {
             var host = membership.Keeper?.Hosts.Find(seen.OwnerId);
@@ -220,12 +222,12 @@ sealed partial class SpmRole
         catch (Exception broken)
         {
             Defects.Note(broken, "the recovery of unfinished operations");
-            // S4: what cannot even be judged ends the term, not silently the recovery.
+            // S4: an unexpected failure must end the term, instead of silently stopping the recovery.
             begun.Fence.Close($"the recovery of unfinished operations failed: {broken.Message}");
         }
     }
 
-    /// <summary>A search for somebody who is ready takes as long as they take to answer; the term may end meanwhile.</summary>
+    /// <summary>Searches for a successor, but gives up if the term ends or the host must suspend while it waits for replies.</summary>
     async Task<Departure?> PrepareAsync(HandOverOrder wanted, ITerm begun, Task writing, Task lost)
     {
         var preparing = PrepareAsync(wanted, begun.Fence.Epoch);
@@ -247,7 +249,10 @@ sealed partial class SpmRole
         return null;
     }
 
-    /// <summary>R21: a host whose reads hang while no write is on its way lives, whatever else of the term has not ended at the deadline.</summary>
+    /// <summary>
+    /// R21: disarms the watchdog at the end of the term even if the role loop is stuck, so a host with hung reads but no write in flight is
+    /// not reset.
+    /// </summary>
     async Task DisarmInTimeAsync(PoolFence fence)
     {
         while (fence.MayWrite())

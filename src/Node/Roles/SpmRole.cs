@@ -5,10 +5,10 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>Follow, campaign, lead, hand over: one loop for as long as the host id is held.</summary>
+/// <summary>The role loop: it follows, campaigns, leads and hands over for as long as the host id is held.</summary>
 /// <remarks>
-/// The lease on the LUN is the only truth. A look costs two sectors of the lease and the owner's host id; its silence is timed in the
-/// table that every renewal fills. What hosts tell each other only makes them look earlier, or leave the lease to the one that is ready.
+/// The lease on the LUN is the only authority. A poll reads two sectors of the lease and the owner's host id. The owner's silence is
+/// measured in the host table, which each renewal updates. Messages only make a host poll sooner, or defer to a prepared successor.
 /// </remarks>
 sealed partial class SpmRole(
     ITakeover pool, Membership membership, TimeProvider clock, ILogger log,
@@ -35,28 +35,28 @@ sealed partial class SpmRole(
     /// <summary>Null unless this host is SPM now.</summary>
     public ITerm? Term => term;
 
-    /// <summary>The last look at the lease.</summary>
+    /// <summary>The state of the lease at the last poll.</summary>
     public LeaderView? Leader => leader;
 
-    /// <summary>Completes with the next look, or when this host begins to serve.</summary>
+    /// <summary>Completes after the next poll, or when this host starts serving.</summary>
     public Task NextLook => looked.Task;
 
-    /// <summary>Completes when a look shows that the lease has been granted again.</summary>
+    /// <summary>Completes when a poll shows a new lease version.</summary>
     public Task NextLeader => replaced.Task;
 
-    /// <summary>What keeps this host from its role now.</summary>
+    /// <summary>The current warnings about the election and the role.</summary>
     public IReadOnlyList<string> Problems => problems.Current;
 
-    /// <summary>Why this host does not become SPM while there is none; null when it tries, or waits for its turn.</summary>
+    /// <summary>Why this host cannot campaign: the lease is unreadable, or another program holds a host id (R23). Null otherwise.</summary>
     public string? WhyNotElected { get; private set; }
 
     /// <summary>R26: closed while this machine goes to sleep, and until it is awake.</summary>
     public SleepGate Sleep { get; init; } = new();
 
-    /// <summary>Told who leads, and why no longer.</summary>
+    /// <summary>The event log, which records the start and end of each term.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
-    /// <summary>R32: how messages between the hosts go; null where nobody looks.</summary>
+    /// <summary>R32: network reachability; null if it is not monitored.</summary>
     public INetworkSight? Network { get; init; }
 
     TimeSpan Now => clock.GetElapsedTime(0);
@@ -103,10 +103,10 @@ sealed partial class SpmRole(
             }
             if (failed)
             {
-                // Given back already: whoever can serve does so meanwhile, and this host does not win every race for nothing.
+                // Back off after a failed takeover, so that a host that can serve the pool gets a chance to acquire the lease.
                 await Task.WhenAny(lost, Pause.ForAsync(membership.Ground.Timing.IoTimeout, clock, stop));
             }
-            // Whoever lost a ballot against another follower must learn the winner at once.
+            // A host that has lost a ballot must find out the winner quickly, so it polls sooner.
             await PauseAsync(isOutdated ? TimeSpan.Zero : condition == SpmCondition.Stays ? pace.Look : RolePace.AfterRace, lost, stop);
             isOutdated = false;
         }
@@ -126,7 +126,7 @@ sealed partial class SpmRole(
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // Stopped in mid-campaign. Thrown further, it would keep the host id from being given back, and everybody waits for it.
+            // The node is stopping. Rethrowing would skip the release of the host id, and other hosts would have to wait for it to expire.
             await ReleaseAsync(lease);
             return (minimumVersion, false);
         }
@@ -171,7 +171,7 @@ sealed partial class SpmRole(
         problems.Set(RoleProblem.Network, isolation.Problem);
     }
 
-    /// <summary>Records change when a host joins; a new leader's is wanted at once.</summary>
+    /// <summary>Rereads the host records periodically, and immediately when the SPM changes.</summary>
     async Task RefreshRecordsAsync(LeaderView seen, bool isOpen)
     {
         if (recordsReadFor == (seen.OwnerId, seen.Generation) && clock.GetElapsedTime(recordsReadAt) < pace.Records)
@@ -185,7 +185,7 @@ sealed partial class SpmRole(
         }
         catch (IOException failed)
         {
-            // A path that fails for a moment must not end this node and with it the guests it serves; renewal judges the storage.
+            // A brief path failure must not stop the node and its guests. Lease renewals decide whether the storage has failed.
             problems.Set(RoleProblem.Records, $"the host records cannot be read: {failed.Message}");
             return;
         }
@@ -193,12 +193,14 @@ sealed partial class SpmRole(
         (recordsReadFor, recordsReadAt) = ((seen.OwnerId, seen.Generation), clock.GetTimestamp());
     }
 
-    /// <summary>R36.</summary>
+    /// <summary>R36: warns if a host prevents quick takeover.</summary>
     async Task ReportObstacleAsync(bool isOpen, int spm) => problems.Set(RoleProblem.QuickTakeover,
         isOpen && await membership.Terms.FindObstacleAsync(spm, afresh: false) is { } obstacle
             ? $"quick takeover is suspended, because {obstacle}: a failed SPM is replaced only when it is proven dead" : null);
 
-    /// <summary>A renewal comes every 2 T + 0.5 s, and is seen as much later.</summary>
+    /// <summary>
+    /// Warns of an SPM that has stopped renewing. It renews every 2 T + 0.5 s, and this host may notice that one interval later.
+    /// </summary>
     string? Silence(LeaderView seen) => IsHeldByOther(seen) && IsRenewalOverdue(seen)
         ? $"the SPM, {KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
             + $"another host takes over once it is proven dead, at most {membership.Ground.Timing.FailoverBound.TotalSeconds:0.#} s after "
@@ -232,7 +234,7 @@ sealed partial class SpmRole(
 
     bool CouldCampaign(LeaderView seen, SpmCondition condition)
     {
-        // R23: an SPM of another kind may be at work; it does not know our epochs.
+        // R23: a foreign SPM, such as VDSM, may be active, and it ignores epochs.
         WhyNotElected = !seen.IsReadable ? $"the SPM lease cannot be read: {seen.IoError ?? seen.Error.Explain()}"
             : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
                 + "or another program)"
@@ -246,8 +248,8 @@ sealed partial class SpmRole(
         {
             return true;
         }
-        // The table learns of a silence only with our next renewal, up to 2 T + 0.5 s after it has lasted long enough. Whoever may be dead
-        // by now is therefore judged by the acquisition, which reads the owner's sector itself and takes nothing from a living one.
+        // The host table is updated only by this host's renewals, so it can lag by 2 T + 0.5 s. Campaign as soon as the owner may be dead:
+        // the acquisition reads the owner's sector itself, and never takes the lease from a live host.
         return membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner
             && (owner.State is HostState.Dead || Now - owner.Since > membership.Ground.Timing.HostDead);
     }
@@ -274,11 +276,13 @@ sealed partial class SpmRole(
         return true;
     }
 
-    /// <summary>R27: an owner without the role, since giving it back failed, or since nobody knew that it was taken. While this host renews, nobody
-    /// else would get it.</summary>
+    /// <summary>
+    /// R27: releases a lease that this host owns without being SPM, after a failed release or an acquisition with an unknown outcome. No
+    /// other host could acquire it while this one keeps renewing.
+    /// </summary>
     async Task ReleaseUnservedAsync(ResourceLease lease)
     {
-        // What an acquisition with unknown outcome took is not held for giving back: acquiring again gives the answer.
+        // After an unknown outcome, the lease is not marked as held. Acquire it again to settle that, then release it.
         var released = await lease.ReleaseAsync();
         if (released is ReleaseOutcome.NotHeld && await lease.AcquireAsync(new AcquireOptions(), CancellationToken.None) is AcquireOutcome.Acquired)
         {

@@ -4,7 +4,7 @@ namespace OvirtSpm.Node.Roles;
 
 enum SpmCondition
 {
-    /// <summary>Nothing that this watch can see ends its term.</summary>
+    /// <summary>There is no sign that the SPM's term has ended.</summary>
     Stays,
 
     /// <summary>It has released its host id, or its node has restarted.</summary>
@@ -14,16 +14,16 @@ enum SpmCondition
     Suspected,
 }
 
-/// <summary>A follower's watch on the SPM's host id, which notices more than the renewals do, and sooner.</summary>
+/// <summary>Polls the SPM's host id on a follower, to detect a restart or silence sooner than the renewals would.</summary>
 sealed class SpmWatch(Membership membership, TimeProvider clock)
 {
     readonly Suspicion suspicion = new();
     TermRecord? term;
 
-    /// <summary>The SPM of the last look may be deposed.</summary>
+    /// <summary>At the last poll, the SPM's term was open, so it may be deposed.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <param name="askedAt">Before the lease was read.</param>
+    /// <param name="askedAt">The time just before the lease was read.</param>
     public async Task<SpmCondition> LookAsync(LeaderView seen, TimeSpan askedAt)
     {
         IsOpen &= seen is { IsFree: false } && seen.LeaseVersion == term?.Epoch;
@@ -36,7 +36,7 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
         }
         try
         {
-            // An open term renews every second, so a closed one costs this read only just after its renewals.
+            // An open SPM renews every second, so read the term sector only shortly after a renewal. That saves reads in a closed term.
             if (!IsOpen && silence < TimeSpan.FromSeconds(TermRecord.LeastPatience))
             {
                 term = (await membership.Terms.ReadAsync()).Record;
@@ -48,7 +48,7 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
         }
         catch (IOException)
         {
-            // The renewals judge the storage.
+            // Lease renewals decide whether the storage has failed.
             return SpmCondition.Stays;
         }
     }

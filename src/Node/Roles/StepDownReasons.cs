@@ -2,12 +2,12 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>Why an SPM that nobody tells to should step down. Pure; one for each term.</summary>
+/// <summary>Decides when an SPM should step down without a handover request. Each term has its own instance.</summary>
 /// <remarks>
-/// Every reason is tried again after <see cref="Again"/>: somebody may have become ready meanwhile. Until then the SPM goes on, since a slow
-/// one is better than none.
+/// A failed handover is retried after <see cref="Again"/>, in case a host has become ready. Until then the SPM keeps serving, because a
+/// slow SPM is better than none.
 /// </remarks>
-/// <param name="lookInterval">How often an SPM reads its own lease, for requests of others.</param>
+/// <param name="lookInterval">How often the SPM checks its lease for a request record.</param>
 sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan lookInterval)
 {
     public static readonly TimeSpan Again = TimeSpan.FromSeconds(10);
@@ -27,7 +27,7 @@ sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan lookInterval)
 
     public HandOverOrder? Next(TimeSpan now, LeaderView? seen, ulong epoch, HostPreferences wishes, string? illness)
     {
-        // sanlock's request record asks for a version above the held one; the next grant makes it void by itself.
+        // A sanlock request record names a version above the current one, so the next acquisition makes it obsolete.
         var why = seen?.Request is { Mode: not 0 } request && seen.LeaseVersion == epoch && request.LeaseVersion > epoch
                 ? "the lease was requested through a request record"
             : wishes.Maintenance ? "this host is in maintenance"

@@ -1,23 +1,25 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>Who should be SPM next, and telling it so. Advice: the lease on the LUN decides.</summary>
+/// <summary>Chooses and notifies the next SPM. The notices are only hints; the lease on the LUN decides.</summary>
 /// <remarks>
-/// Without it a released lease is found by the next look, up to 200 ms later, by everybody at once. With it one host has got ready,
-/// knows the moment, and the others leave it to it.
+/// Without notices, all hosts would compete for a released lease at their next poll, up to 2 s later. With them, one host prepares in
+/// advance and acquires it immediately, while the others defer.
 /// </remarks>
 sealed class Succession(Membership membership, IPeerNotices peers, TimeProvider clock)
 {
-    /// <summary>A host that needs longer to say that it is ready is not.</summary>
+    /// <summary>A host that takes longer to reply is treated as not ready.</summary>
     static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(1);
 
     int Self => membership.Identity.HostId;
 
-    /// <summary>The hosts that could be SPM: the preferred first, of these the ones seen to live.</summary>
+    /// <summary>
+    /// The other hosts that could become SPM, highest preference first. Among equals, those known to be alive come first.
+    /// </summary>
     public IReadOnlyList<HostRecord> Candidates() =>
         [.. Peers().Where(record => !record.Maintenance).OrderByDescending(record => record.Preference)];
 
     /// <summary>Asks candidates until one is ready, then tells the others who it is. The SPM still serves meanwhile.</summary>
-    /// <param name="refusals">What the others said.</param>
+    /// <param name="refusals">Receives the reason of each candidate that is not ready.</param>
     public async Task<HostRecord?> PrepareAsync(int? to, ulong epoch, List<string> refusals, string? why = null)
     {
         foreach (var candidate in Candidates().Where(record => to is null || record.Host == to))
@@ -37,16 +39,16 @@ sealed class Succession(Membership membership, IPeerNotices peers, TimeProvider 
     public Task ReleasedAsync(HostRecord successor, ulong epoch, string? why = null) =>
         TellAsync(successor, new HandOverNotice(HandOverStage.Released, Self, epoch, successor.Host, why));
 
-    /// <summary>Everybody routes to the new SPM at once instead of at its next look.</summary>
+    /// <summary>Announces this host as SPM, so that the others route to it without waiting for their next poll.</summary>
     public Task TakenAsync(ulong epoch) =>
         Task.WhenAll(Peers().Select(peer => TellAsync(peer, new HandOverNotice(HandOverStage.Taken, Self, epoch, Self))));
 
-    /// <summary>A host that should rather be SPM asks the one that is.</summary>
-    /// <exception cref="Refusal">It stays, or does not answer.</exception>
+    /// <summary>Requests that the SPM hand its role to this host.</summary>
+    /// <exception cref="Refusal">The SPM refused or did not respond.</exception>
     public Task AskAsync(HostRecord leader, string why) => peers.AskForHandOverAsync(leader.Url, new HandOverRequest($"{Self}", why));
 
     IEnumerable<HostRecord> Peers() => (membership.Keeper?.Hosts.Snapshot() ?? [])
-        // One that joined a moment ago was not seen to renew yet; it answers for itself.
+        // A host that has just joined is Unknown until it renews. Include it; its reply shows whether it is ready.
         .Where(host => host.Id != Self && host.State is (HostState.Live or HostState.Unknown)).OrderBy(host => host.State != HostState.Live)
         .Select(host => membership.RecordOf(host.Id, host.Generation)).OfType<HostRecord>().Where(record => record.Url.Length > 0);
 

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>For how long an SPM has been silent while this host could have heard it. Pure.</summary>
-/// <remarks>Storage that stalls for all hosts, and a stall of this host, say nothing about the SPM: the count begins again.</remarks>
+/// <summary>Measures how long an SPM has not renewed, counting only time in which this host could have observed a renewal.</summary>
+/// <remarks>A stall of the storage or of this host proves nothing about the SPM, so it resets the measurement.</remarks>
 sealed class Suspicion
 {
     static readonly TimeSpan SlowLook = TimeSpan.FromSeconds(1), LongGap = TimeSpan.FromSeconds(3);

@@ -5,11 +5,11 @@ using OvirtSpm.Linux.Processes;
 namespace OvirtSpm.Node.Setup;
 
 /// <summary>The settings of this host's node, as <c>spm init</c> and <c>spm join</c> write them.</summary>
-/// <param name="Lun">By a name that does not change with the order in which disks are found.</param>
-/// <param name="Name">Null: the machine's own.</param>
+/// <param name="Lun">A persistent name, independent of the order in which devices are discovered.</param>
+/// <param name="Name">The node's name; null for the host name.</param>
 sealed record HostSettings(string Lun, string? Name, string Listen, string Watchdog, string Activation = "auto")
 {
-    /// <summary>Where the service reads them.</summary>
+    /// <summary>The file that the systemd service reads.</summary>
     public const string DefaultFile = "/etc/spm/node.json";
 
     static readonly JsonSerializerOptions indented = new(WireJson.Options) { WriteIndented = true };

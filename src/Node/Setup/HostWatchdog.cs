@@ -2,12 +2,12 @@ using OvirtSpm.Linux.Watchdogs;
 
 namespace OvirtSpm.Node.Setup;
 
-/// <summary>What can reset this host when it hangs. Looks without opening anything: an open watchdog counts down.</summary>
+/// <summary>Detects the available watchdogs without opening them, because opening one starts its countdown.</summary>
 static class HostWatchdog
 {
     const string Device = "/dev/watchdog";
 
-    /// <returns>As <c>--watchdog</c> takes it, and what to say of it.</returns>
+    /// <returns>The value for <c>--watchdog</c>, and a description for the user.</returns>
     public static (string Setting, string Words) Find()
     {
         var problem = Problem(Device)
@@ -17,8 +17,8 @@ static class HostWatchdog
             : ("none", $"none: {problem}. If this host hangs, a late write may reach the LUN");
     }
 
-    /// <param name="setting">What a node is given; not <c>none</c>.</param>
-    /// <returns>Why a node cannot use it; null when it can, as far as is seen from outside.</returns>
+    /// <param name="setting">A <c>--watchdog</c> value other than <c>none</c>.</param>
+    /// <returns>Why a node cannot use it; null if no problem is detectable without opening it.</returns>
     public static string? Problem(string setting) =>
         setting == "wdmd" ? File.Exists(WdmdWatchdog.DefaultSocket) ? null
             : $"wdmd is not running ({WdmdWatchdog.DefaultSocket} does not exist)"

@@ -3,12 +3,12 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Setup;
 
-/// <summary>The node as a service of systemd, where the package brought one.</summary>
+/// <summary>Controls the node's systemd unit, if the package has installed one.</summary>
 static class NodeUnit
 {
     const string Name = "spm-node.service";
 
-    /// <summary>systemd runs here and knows it.</summary>
+    /// <summary>systemd is running, and the unit is installed.</summary>
     public static bool IsThere => Exists(Name);
 
     /// <summary>The whole host is shutting down or rebooting.</summary>

@@ -6,13 +6,13 @@ using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.Node.Setup;
 
-/// <summary>At which of its addresses the other hosts find this one.</summary>
+/// <summary>Determines the address at which other hosts can reach this one.</summary>
 static class OwnAddress
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Of the network that leads elsewhere; where there is none, the only one.</summary>
-    /// <exception cref="Refusal">It cannot be told.</exception>
+    /// <summary>Returns the address of the default route's interface, or else the host's only address.</summary>
+    /// <exception cref="Refusal">The host has no address, or several to choose from.</exception>
     public static IPAddress Choose()
     {
         var all = ThisHost.Addresses().OrderBy(address => address.AddressFamily != AddressFamily.InterNetwork).ToList();
@@ -27,9 +27,9 @@ static class OwnAddress
         };
     }
 
-    /// <summary>The one from which this host reaches another one of the pool.</summary>
-    /// <param name="url">Of that host's API.</param>
-    /// <exception cref="Refusal">It does not reach it.</exception>
+    /// <summary>Returns the source address that this host uses to connect to another host of the pool.</summary>
+    /// <param name="url">That host's API address.</param>
+    /// <exception cref="Refusal">The host is unreachable.</exception>
     public static async Task<IPAddress> TowardsAsync(string host, string url)
     {
         var there = new Uri(url);
@@ -51,7 +51,7 @@ static class OwnAddress
         }
     }
 
-    /// <remarks>All addresses at once are none at which others find this host.</remarks>
+    /// <remarks>A wildcard address can be bound, but other hosts cannot connect to it, so it does not count.</remarks>
     public static bool IsOwn(IPAddress address)
     {
         using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);

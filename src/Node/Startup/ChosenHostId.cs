@@ -5,8 +5,8 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>The host id that this node chose for itself: it takes the same one after a restart.</summary>
-/// <remarks>The line names pool and machine, too. The state directory of a copied machine, or of another pool, says nothing.</remarks>
+/// <summary>Saves the host id that this node has chosen, for reuse after a restart.</summary>
+/// <remarks>The file also names the pool and the machine, so it is ignored on a cloned machine or with another pool.</remarks>
 sealed class ChosenHostId(string state, Guid domain, Guid machine)
 {
     string File => Path.Combine(state, "host-id");
@@ -39,7 +39,7 @@ sealed class ChosenHostId(string state, Guid domain, Guid machine)
         }
         catch (IOException full)
         {
-            // On a disk without space, too, guests want to go on.
+            // A full disk must not keep the node from serving its guests.
             log.Warn($"host id {id} could not be saved: {full.Message}. Free some space there; "
                 + "otherwise this node picks a new host id when it restarts");
         }

@@ -9,16 +9,19 @@ namespace OvirtSpm.Node.Startup;
 
 /// <summary>A command in a session of its own that does not outlive this process.</summary>
 /// <remarks>
-/// Four things end it: we, by signals to its group; <c>setpriv --pdeathsig KILL</c>, when this process is killed; a guard (a shell that
-/// waits for its input to end, which it does with us), which then kills the whole group and what was started with its mark; and <see cref="KillTimer"/>, which kills us when
-/// we are stopped. What hides from all of them still has the lock that it inherited (<see cref="InheritedLock"/>), which keeps this
-/// machine from giving the lease away while it runs.
+/// Four mechanisms stop it: signals from this process to its group; <c>setpriv --pdeathsig KILL</c> if this process is killed; a guard
+/// shell, which sees EOF when this process exits and kills the group and all processes with the environment marker; and
+/// <see cref="KillTimer"/>, which kills this process if it is stopped. A descendant that escapes all four still holds the
+/// <see cref="InheritedLock"/>, which keeps this machine from releasing the lease.
 /// </remarks>
 sealed partial class HeldCommand : IHeldCommand, IDisposable
 {
     const string Marker = "SPM_LEASE_HOLD";
 
-    /// <summary>Waits until its input ends, then kills the group, and whoever was started with the mark: also when we died before we could name the group.</summary>
+    /// <summary>
+    /// Waits for EOF, then kills the group and every process with the marker. The marker works even if this process died before sending the
+    /// group id.
+    /// </summary>
     const string GuardScript = """
         read -r group; read -r _
         [ -n "$group" ] && kill -KILL "-$group"
@@ -42,14 +45,16 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         _ = WaitAsync();
     }
 
-    /// <summary>Completes when nothing of it is left: what it started and left behind has inherited the lock, and works under the lease, too.</summary>
+    /// <summary>
+    /// Completes when the command and all descendants that inherited its lock have exited, since they also run under the lease.
+    /// </summary>
     public Task<int> Exited => exited.Task;
 
     /// <param name="inherit">Takes the lock that the command inherits.</param>
-    /// <param name="hasHeirs">Does anybody but us still have that lock?</param>
-    /// <param name="started">Called when the command runs, whatever comes after.</param>
+    /// <param name="hasHeirs">Returns whether any other process still holds that lock.</param>
+    /// <param name="started">Called as soon as the command is running, even if the rest of the setup fails.</param>
     /// <exception cref="Refusal">It cannot be started.</exception>
-    /// <exception cref="IOException">It was started and killed at once: nobody could have kept it to its lease.</exception>
+    /// <exception cref="IOException">The command started, but was killed because it could not be supervised.</exception>
     public static HeldCommand Start(IReadOnlyList<string> words, IHeldLease lease, Func<InheritedLock> inherit, Func<bool> hasHeirs, Action? started = null)
     {
         var mark = Guid.NewGuid().ToString("n");
@@ -57,12 +62,12 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         {
             throw Refusal.Unavailable($"the lease '{lease.Name}' was lost before the command was started.");
         }
-        // Before the command is there: stopped right after its start, we would leave it without an end.
+        // Arm the timer first. Otherwise, stopping this process right after the start would leave the command running indefinitely.
         var timer = new KillTimer();
         timer.Arm(lease.ExpiresAt - HoldPlan.EndOurselvesAt(lease.IoTimeout));
-        // Before the lock is there: the guard must not inherit it.
+        // Start the guard before taking the lock, so that it does not inherit the lock.
         var guard = StartGuard(mark);
-        // Without a group of its own a signal to it would reach us, too.
+        // The command needs its own process group, or signals to the group would also hit this process.
         var start = new ProcessStartInfo("setsid", ["setpriv", "--pdeathsig", "KILL", "--", .. words]);
         start.Environment[Marker] = mark;
         start.Environment["SPM_LEASE_NAME"] = lease.Name;
@@ -104,7 +109,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
 
     public void EndUnlessPutOff(TimeSpan at) => timer.Arm(at);
 
-    /// <summary>After it has ended; one that has not is killed, since nobody keeps it to its lease any more.</summary>
+    /// <summary>Kills the command if it may still be running, because nothing supervises it afterwards.</summary>
     public void Dispose()
     {
         if (!exited.Task.IsCompletedSuccessfully)
@@ -113,7 +118,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         }
         if (!guard.HasExited)
         {
-            // Before its input ends: the group's number may belong to somebody else by then.
+            // Kill the guard before it sees EOF, because the group id that it would signal may have been reused.
             guard.Kill();
             guard.WaitForExit();
         }
@@ -136,7 +141,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         }
         catch (Exception failed)
         {
-            // What it left behind cannot be known: an end that nobody is told of would hold the lease for ever.
+            // It is unknown whether descendants remain. Report the failure, or the supervisor would hold the lease forever.
             exited.SetException(failed);
         }
     }
@@ -154,14 +159,14 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         }
     }
 
-    /// <remarks>A group keeps its number as long as one process is in it, and nobody else can get that number: an empty one is not found.</remarks>
+    /// <remarks>A group id is not reused while the group has a member. Signaling an empty group fails, which is ignored.</remarks>
     void Signal(int signal) => _ = kill(-command.Id, signal);
 
     static void KillStrays(string mark)
     {
         bool IsOurs(int pid) => ProcessIdentity.WasStartedWith(pid, Marker, mark);
 
-        // Twice: a process that is just becoming another program has no environment for a moment, and one may be born behind our back.
+        // Scan twice: a process has no readable environment for a moment during exec, and one may fork during the scan.
         for (var again = 0; again < 2; again++)
         {
             foreach (var entry in Directory.EnumerateDirectories("/proc"))
@@ -174,7 +179,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         }
     }
 
-    /// <summary>The kernel's death signal is tied to the thread that forked: one of the pool may end at any time.</summary>
+    /// <summary>The parent death signal is tied to the forking thread, and a thread pool thread may exit at any time.</summary>
     static (Process Command, ManualResetEventSlim Done) StartOnLastingThread(ProcessStartInfo start)
     {
         var started = new TaskCompletionSource<Process>();

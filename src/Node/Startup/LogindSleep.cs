@@ -7,7 +7,7 @@ namespace OvirtSpm.Node.Startup;
 
 /// <summary>systemd-logind's sleep inhibitor: a delay lock, which is a file descriptor, and the signal that the machine is about to sleep.</summary>
 /// <remarks>Source: org.freedesktop.login1(5).</remarks>
-/// <param name="who">As <c>systemd-inhibit --list</c> shows it.</param>
+/// <param name="who">The lock's owner, as shown by <c>systemd-inhibit --list</c>.</param>
 sealed class LogindSleep(string address, string who) : ISleepInhibitor
 {
     public const string DefaultSocket = "/run/dbus/system_bus_socket";
@@ -115,7 +115,7 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
             connection.Dispose();
         }
 
-        /// <remarks>Anybody can address a signal to this client; logind broadcasts its own.</remarks>
+        /// <remarks>Accepts only broadcasts: logind broadcasts its signal, whereas any client can send one directly.</remarks>
         static bool? ReadSignal(Message signal, object? state) =>
             signal is { DestinationIsSet: false, SignatureAsString: "b" } ? signal.GetBodyReader().ReadBool() : null;
 

@@ -16,7 +16,7 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>Wires a node: the one place where its ports meet the kernel.</summary>
+/// <summary>Builds the node of a shared domain, and connects its ports to their Linux implementations.</summary>
 static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
@@ -99,7 +99,7 @@ static class NodeComposition
         var (options, ground, log) = (common.Options, common.Membership.Ground, common.Log);
         var keys = new AuthorityKeys(common.Peers.Members, common.Membership);
         var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
-        // What cannot be used is refused now, not when somebody connects.
+        // Load the certificate now, so that a bad one fails at startup instead of at the first connection.
         _ = instead?.Context;
         return new AuthorityKeeper(
             ground, options.State, () => leader.Pool, keys.AskAsync,
@@ -107,7 +107,7 @@ static class NodeComposition
             ThisHost.BootClock, log) { Instead = instead };
     }
 
-    /// <summary>What the settings leave open, as 'spm status' warns of it.</summary>
+    /// <summary>The warnings of 'spm status' about settings that allow unauthenticated access.</summary>
     static IEnumerable<string> Openings(NodeOptions options)
     {
         if (options.InsecureListen)
@@ -141,7 +141,10 @@ static class NodeComposition
     static KeptConnection Kept(NodeOptions options, IControlArea ground, ILogger log) =>
         new(SocketPlace.Of(options, ground.Uuid), $"{options.Watchdog}-{ground.Uuid}-{options.HostId}", log);
 
-    /// <summary>R26: not said where nobody chose it and systemd does not run, as in most containers: nobody puts these to sleep one by one.</summary>
+    /// <summary>
+    /// R26: a missing logind causes a warning only if it was configured or systemd is running. Most containers have neither, and are not
+    /// suspended individually.
+    /// </summary>
     static SleepWatch? Sleep(NodeOptions options, IControlArea ground, SleepGate gate, ILogger log)
     {
         var mayExpect = options.Sleep is not null || Directory.Exists("/run/systemd/system");

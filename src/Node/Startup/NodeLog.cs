@@ -4,10 +4,10 @@ using OvirtSpm.Monitor;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>The log of a node: lines on stderr, with their time for people, with their priority for systemd's journal.</summary>
+/// <summary>The node's log on stderr. Lines have a priority prefix under systemd's journal, and a timestamp otherwise.</summary>
 /// <remarks>
-/// The console logger of the framework writes from a queue, whose end is lost with a process that is killed, past what keeps control characters from the terminal;
-/// and its format for systemd puts a category before each text and everything on one line.
+/// The framework's console logger is unsuitable: it loses its queued lines when the process is killed, and bypasses the filter for control
+/// characters. Its systemd format also adds a category to each message and joins all lines.
 /// </remarks>
 static class NodeLog
 {
@@ -32,7 +32,7 @@ static class NodeLog
         return DiagnosticLog.Node.Logger;
     }
 
-    /// <summary>For programs: a line as it is, with a priority where the journal reads.</summary>
+    /// <summary>Writes machine-readable audit lines unchanged, except for the journal's priority prefix.</summary>
     public static Action<string> OpenAudit()
     {
         var priority = JournalStream.ReadsErrors(Environment.GetEnvironmentVariable("JOURNAL_STREAM")) ? "<5>" : "";
@@ -41,7 +41,7 @@ static class NodeLog
 
     public static string ForPeople(DateTime now, string text) => $"{now:HH:mm:ss.fff} {PlainText.Indented(text)}";
 
-    /// <summary>The journal has its own time, and takes every line for a message with a priority of its own.</summary>
+    /// <summary>The journal adds its own timestamps, and treats each line as a separate message that needs a priority.</summary>
     public static string ForJournal(LogLevel level, string text)
     {
         var priority = level switch

@@ -3,19 +3,23 @@ using OvirtSpm.Node.Kinds;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>How a node is started: <c>/etc/spm/node.json</c>, then environment <c>SPM__…</c>, then options.</summary>
+/// <summary>
+/// A node's settings. <c>/etc/spm/node.json</c> is overridden by <c>SPM__…</c> variables, and those by command-line options.
+/// </summary>
 sealed class NodeOptions
 {
-    /// <summary>The shared LUN.</summary>
+    /// <summary>The domain's location, such as a shared LUN or a directory.</summary>
     public string? Lun { get; set; }
 
     [Description("if set, a domain with a different UUID is refused")]
     public string? Uuid { get; set; }
 
-    /// <summary>Where the domain's other devices are looked for, and which may be added to it: paths, directories, patterns.</summary>
+    /// <summary>
+    /// Paths, directories or patterns in which to search for the domain's other devices, and for devices that may be added.
+    /// </summary>
     public string[] Devices { get; set; } = [];
 
-    /// <summary>1 to 239; unique in the pool. 0: the node takes one that no host has, and finds it again.</summary>
+    /// <summary>1 to 239, unique in the pool. With 0, the node chooses an unused id and keeps it across restarts.</summary>
     public int HostId { get; set; }
 
     /// <summary>Unique in the pool; the machine's name unless given.</summary>
@@ -24,30 +28,34 @@ sealed class NodeOptions
     /// <summary>Address and port of the API; port 0 lets the kernel choose.</summary>
     public string Listen { get; set; } = "127.0.0.1:7400";
 
-    /// <summary>Allows an address that is not loopback. Whoever reaches the node over TCP may then do everything.</summary>
+    /// <summary>Accepts plain HTTP from other machines. Every client that can reach the node over TCP then has full access.</summary>
     public bool InsecureListen { get; set; }
 
-    /// <summary><c>owner</c>: over loopback only root and the node's own user may ask. <c>open</c>: every user of this host may do everything.</summary>
+    /// <summary>
+    /// <c>owner</c>: only root and the node's user have access over loopback. <c>open</c>: every local user has full access.
+    /// </summary>
     public string Loopback { get; set; } = "owner";
 
-    /// <summary>Its members may ask over the node's own socket, as operators.</summary>
+    /// <summary>The group whose members may use the node's Unix socket, with the operator role.</summary>
     public string? AdminGroup { get; set; }
 
     /// <summary>The group of the user that QEMU runs as, if it is not the node's own: it may open the sockets of active volumes.</summary>
     public string? GuestGroup { get; set; }
 
-    /// <summary>PEM files: what people on other machines are shown instead of what the pool's authority signs.</summary>
+    /// <summary>A PEM certificate to present to remote clients instead of the one signed by the pool's CA.</summary>
     public string? TlsCertificate { get; set; }
 
     public string? TlsKey { get; set; }
 
-    /// <summary>What other hosts are told to use instead of the listening address.</summary>
+    /// <summary>The URL to advertise to other hosts instead of the listening address.</summary>
     public string? AdvertiseUrl { get; set; }
 
-    /// <summary><c>akka</c>: hosts ask each other by message, and over HTTP where none arrives. <c>http</c>: over HTTP only.</summary>
+    /// <summary><c>akka</c>: hosts use Akka messages, and fall back to HTTP. <c>http</c>: they use only HTTP.</summary>
     public string Messages { get; set; } = "akka";
 
-    /// <summary>Where messages arrive, on the address of the API; 0 lets the kernel choose. When not given: 1000 above the port of the API, or the kernel chooses on loopback.</summary>
+    /// <summary>
+    /// The messaging port, on the API's address; 0 lets the kernel choose. The default is the API port plus 1000, or 0 on loopback.
+    /// </summary>
     public int? MessagesPort { get; set; }
 
     public const string DefaultState = "/var/lib/spm";
@@ -58,7 +66,10 @@ sealed class NodeOptions
     [Description("directory for the sockets of active volumes; by default /run/spm, or 'run' in a custom state directory")]
     public string? RunDirectory { get; set; }
 
-    /// <summary><c>nbd</c>: this node serves volumes on sockets. <c>dm</c>: the kernel maps them, as LVM does. <c>auto</c>: <c>dm</c> with its tail wherever that can be had.</summary>
+    /// <summary>
+    /// <c>nbd</c>: this node serves volumes on sockets. <c>dm</c>: the kernel maps them, as with LVM. <c>auto</c>: <c>dm</c> with
+    /// <c>--tail</c> where possible, and <c>nbd</c> otherwise.
+    /// </summary>
     public string Activation { get; set; } = "nbd";
 
     /// <summary>Serve sockets by io_uring where the kernel allows it.</summary>
@@ -68,11 +79,11 @@ sealed class NodeOptions
     /// <summary>R21: <c>none</c> (unsafe), <c>wdmd</c>, <c>pve</c>, or the path of a device such as <c>/dev/watchdog</c>.</summary>
     public string Watchdog { get; set; } = "none";
 
-    /// <summary>R39.</summary>
+    /// <summary>R39: the configuration of the fence agents that power hosts off.</summary>
     [Description("directory with one file of fence agent options for each host")]
     public string FenceDirectory { get; set; } = Linux.Processes.FenceAgents.Usual;
 
-    /// <summary>R26: <c>logind</c> or <c>none</c>; when not given, logind wherever it may be.</summary>
+    /// <summary>R26: <c>logind</c> or <c>none</c>. By default, logind is used if it is available.</summary>
     public string? Sleep { get; set; }
 
     /// <summary>R19: when given, the io timeout that the pool must have.</summary>
@@ -83,7 +94,7 @@ sealed class NodeOptions
     [Description("if set, a domain with a different watchdog timeout is refused")]
     public int? WatchdogTimeoutSeconds { get; set; }
 
-    /// <summary>R25: the kernel kills this process at the deadline of an SPM that did not end its term, also when it is stopped.</summary>
+    /// <summary>R25: the kernel kills the node if it is still SPM at its deadline, even if the process is stopped.</summary>
     [Description("a kernel timer kills an SPM that does not stop at its deadline; false disables this protection and is for tests only")]
     public bool KillTimer { get; set; } = true;
 
@@ -94,10 +105,10 @@ sealed class NodeOptions
     /// <summary>For a file standing in for a LUN: 512 (default) or 4096.</summary>
     public int? SectorSize { get; set; }
 
-    /// <summary>With <c>dm</c>: writes behind the end of a volume wait for space, as they do with <c>nbd</c>.</summary>
+    /// <summary>With <c>dm</c>: writes beyond the end of a volume wait for space, as they do with <c>nbd</c>.</summary>
     public bool Tail { get; set; }
 
-    /// <summary>R31: how long a write behind the end of its volume is held before it fails with ENOSPC.</summary>
+    /// <summary>R31: how long a write beyond the end of its volume is held before it fails with ENOSPC.</summary>
     public double HoldLimitSeconds { get; set; } = 20;
 
     /// <summary>See <see cref="LogLevels"/>.</summary>

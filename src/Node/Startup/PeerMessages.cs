@@ -6,12 +6,12 @@ using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>How a node asks the others: by message and over HTTP, or over HTTP only.</summary>
+/// <summary>A node's transports to other hosts: Akka messages with HTTP as a fallback, or HTTP alone.</summary>
 sealed class PeerMessages(MeshService mesh) : IPeerMessages
 {
     static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Far enough from the API's port that nodes on neighbouring ports of one machine do not meet.</summary>
+    /// <summary>The offset from the API port, large enough that nodes on adjacent ports of one machine do not collide.</summary>
     const int PortsAbove = 1000;
 
     public required IClusterTransport Transport { get; init; }
@@ -34,7 +34,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     {
         var running = mesh.RunAsync(node, stop);
         await Task.Delay(System.Threading.Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // The node has ended: neither storage that does not answer nor a good-bye keeps its process.
+        // The node has stopped. Neither hung storage nor leaving the cluster may keep the process from exiting.
         await Task.WhenAny(EndAsync(), Task.Delay(Timeout, CancellationToken.None));
 
         async Task EndAsync()
@@ -48,7 +48,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role,
         NodeMetrics metrics, ILogger log)
     {
-        // Hosts know each other by their keys, whichever way they ask.
+        // Hosts authenticate with the same keys on both transports.
         var speaksTls = !IsPassedOnTo(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
         var directory = new MemberDirectory(ground, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
         var key = NodeKey.Open(options.State, membership.Identity.MachineId);
@@ -65,18 +65,18 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         return new PeerMessages(service) { Transport = transport, Notices = transport, Events = transport, Members = members };
     }
 
-    /// <returns>Null when the others cannot be told where messages arrive.</returns>
+    /// <returns>Null if this node has no messaging address that it can advertise.</returns>
     internal static MeshSettings? SettingsOf(NodeOptions options, NodeAddress address)
     {
         var listen = IPEndPoint.Parse(options.Listen);
         var told = new Uri(address.Url).Host.Trim('[', ']');
-        // Nodes on one machine, as for a first try, stand on neighbouring ports; a firewall between machines wants to know the port.
+        // On loopback, several nodes may share a machine, so the kernel chooses. Between machines, firewalls need a fixed port.
         var usual = IPAddress.IsLoopback(listen.Address) || listen.Port is 0 or > ushort.MaxValue - PortsAbove ? 0 : listen.Port + PortsAbove;
         return told.Length <= MemberRecord.MostAddressBytes && (options.MessagesPort is not null || !IsPassedOnTo(options, address))
             ? new MeshSettings(listen.Address, told, options.MessagesPort ?? usual) : null;
     }
 
-    /// <summary>Something else on this machine passes on what arrives at the address that others are told: it knows neither this node's key nor a port for messages.</summary>
+    /// <summary>True if a local proxy serves the advertised address. It has neither this node's key nor a messaging port.</summary>
     static bool IsPassedOnTo(NodeOptions options, NodeAddress address) =>
         IPAddress.IsLoopback(IPEndPoint.Parse(options.Listen).Address) && !NodeAddress.IsForOwnHostOnly(address.Url);
 }

@@ -4,17 +4,17 @@ using OvirtSpm.Node.Metrics;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>Programs that show the key of no host, or of another one: counted, and said now and then.</summary>
+/// <summary>Counts the peers that present an unknown or wrong key, and logs them at a limited rate.</summary>
 sealed class RefusedPeers(NodeMetrics metrics, TimeProvider clock, ILogger log)
 {
     static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
 
-    /// <summary>Whoever knocks from ever other addresses is not worth more memory.</summary>
+    /// <summary>Bounds the memory used for addresses. Further addresses are counted but not logged.</summary>
     const int MostKnown = 100;
 
     readonly ConcurrentDictionary<string, long> said = [];
 
-    /// <param name="answers">He answers where a host of the pool should; otherwise he asks.</param>
+    /// <param name="answers">True if the peer is a server at a host's address; false if it is a client.</param>
     public void Note(string at, bool answers)
     {
         metrics.PeerRefused("key");

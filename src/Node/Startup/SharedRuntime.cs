@@ -91,7 +91,7 @@ sealed class SharedRuntime : IDomainRuntime
         }
     }
 
-    /// <summary>R19: a host that counts with other timeouts than its peers is dead to them while it writes.</summary>
+    /// <summary>R19: a host with different timeouts could still be writing when its peers consider it dead.</summary>
     static void RefuseOtherTimeouts(NodeOptions options, LeaseTiming pool)
     {
         if ((options.IoTimeoutSeconds is { } io && TimeSpan.FromSeconds(io) != pool.IoTimeout)

@@ -4,18 +4,18 @@ using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>Where a node has its sockets: those of its active volumes, and its own. It finds the same place after a restart, since guests come back there.</summary>
+/// <summary>The paths of a node's volume and API sockets. They stay the same across restarts, because guests reconnect to them.</summary>
 static class SocketPlace
 {
-    /// <summary>Has the state directories of the domains that <c>spm domain attach</c> has set up.</summary>
+    /// <summary>Contains the state directories of the domains that <c>spm domain attach</c> has set up.</summary>
     public const string AttachedStates = NodeOptions.DefaultState + "/domains";
 
     const string Default = "/run/spm";
 
-    /// <summary><c>/</c>, a uuid, <c>.sock</c> and <c>.new</c> follow.</summary>
+    /// <summary>The length of the suffix <c>/UUID.sock.new</c>.</summary>
     const int NameBytes = 1 + 36 + 5 + 4;
 
-    /// <exception cref="Refusal">The directory that was asked for leaves no room for a socket's name.</exception>
+    /// <exception cref="Refusal">The configured directory is too long for a socket path.</exception>
     public static string Of(NodeOptions options, Guid domain)
     {
         if (options.RunDirectory is { } chosen)
@@ -35,7 +35,7 @@ static class SocketPlace
     public static string OfDisks(string sockets, string state) => IsAttached(state) ? Path.Combine(state, "disks") : Path.GetFullPath(
         Guid.TryParse(Path.GetFileName(sockets), out _) ? Path.Combine(Path.GetDirectoryName(sockets)!, "disks") : $"{sockets}.disks");
 
-    /// <summary>Where the API answers this host's own programs. By the state directory alone, which no other node has.</summary>
+    /// <summary>The API socket for local clients. It depends only on the state directory, which is unique to the node.</summary>
     public static string OfApi(string state) => Named("api.sock", state);
 
     /// <summary>Where the host's gateway reaches the node.</summary>
@@ -58,6 +58,6 @@ static class SocketPlace
 
     static bool Fits(string directory) => Encoding.UTF8.GetByteCount(directory) + NameBytes <= NbdServer.PathBytesMax;
 
-    /// <summary>Two nodes of one machine differ in their state directories.</summary>
+    /// <summary>Hashes the long path. It contains the state directory, so the result is unique for each node on a machine.</summary>
     static string ShortNameOf(string usual) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(usual)).AsSpan(0, 12));
 }

@@ -4,17 +4,16 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>Wins an election and commits twice, on a few megabytes of memory, before this host has to do it on the LUN.</summary>
-/// <remarks>
-/// A host that becomes SPM for the first time compiles ballots, takeover and commit on the way: measured 140 to 240 ms of a hand-over that
-/// takes 30 to 60 the second time. Nothing here knows of the LUN.
-/// </remarks>
+/// <summary>
+/// Runs an election and two commits in a few megabytes of memory, so that the code is JIT-compiled before a real takeover.
+/// </summary>
+/// <remarks>Without it, a host's first handover takes 140 to 240 ms instead of 30 to 60 ms (measured). The LUN is never accessed.</remarks>
 static class TakeoverWarmup
 {
     public const string Name = "warmup";
     const int Sector = 512;
 
-    /// <returns>Whether the whole way was walked.</returns>
+    /// <returns>True if the election and the commits succeeded.</returns>
     public static async Task<bool> RunAsync(TimeProvider clock, IChoice choice, Func<PoolFence, TimeProvider, Task<bool>> commit)
     {
         using var scope = new LogScope("warm-up", "in memory");

@@ -7,7 +7,7 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>What every part gets of this machine.</summary>
+/// <summary>This machine's clock, addresses and other process-wide services.</summary>
 static class ThisHost
 {
     public static readonly TimeProvider BootClock = new BootTimeProvider();
@@ -20,15 +20,15 @@ static class ThisHost
 
     public static FenceAgents FenceAgents(string folder) => new(folder, BootClock);
 
-    /// <summary>What other hosts may know this one by: of every interface that is up, without loopback and what counts on one cable only.</summary>
+    /// <summary>The addresses of all interfaces that are up, except loopback and link-local ones.</summary>
     public static IEnumerable<IPAddress> Addresses() => NetworkInterface.GetAllNetworkInterfaces().Where(one => one.OperationalStatus == OperationalStatus.Up)
         .SelectMany(one => one.GetIPProperties().UnicastAddresses).Select(one => one.Address).Where(address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal && address.GetAddressBytes() is not [169, 254, _, _]);
 
-    /// <summary>An address leads to this machine.</summary>
+    /// <summary>True if the URL is local or has one of this machine's IP addresses. Names are not resolved.</summary>
     public static bool IsHere(string url) => NodeAddress.IsForOwnHostOnly(url)
         || Uri.TryCreate(url, UriKind.Absolute, out var there) && IPAddress.TryParse(there.Host.Trim('[', ']'), out var address) && Addresses().Contains(address);
 
-    /// <summary>What this machine is called on its network: its name, and that in each domain in which its resolver looks for names.</summary>
+    /// <summary>The host name, alone and qualified with each of the resolver's search domains.</summary>
     public static IEnumerable<string> Names()
     {
         const string Resolver = "/etc/resolv.conf";
@@ -49,7 +49,7 @@ static class ThisHost
     /// <summary>The version of this program.</summary>
     public static string Build => Revision.Split('+')[0];
 
-    /// <summary>The version with its commit, as other hosts are told: releases differ in nothing else.</summary>
+    /// <summary>The version with its commit hash, as published in the host record. Only the hash distinguishes releases.</summary>
     public static string Revision => string.Concat(InformationalVersion.Take(HostRecord.MostBuildBytes));
 
     static string InformationalVersion =>

@@ -2,30 +2,30 @@ using System.Text.Json;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>Walks the way of an extend once before a guest needs it.</summary>
+/// <summary>Runs the code path of an extend once, before a guest needs it.</summary>
 /// <remarks>
-/// The first request of its kind compiles client, endpoint and formats: measured 120 to 300 ms, in which a guest at device speed writes past
-/// the end of its volume. The request names a volume that no pool has, so it is refused wherever it arrives and changes nothing.
-/// Ahead-of-time compilation would make this needless, and <see cref="TakeoverWarmup"/>, too.
+/// The first extend JIT-compiles the client, the endpoint and the serializers. That takes 120 to 300 ms (measured), in which a fast guest
+/// writes past the end of its volume. The request names a nonexistent volume, so it is always rejected and changes nothing. Ahead-of-time
+/// compilation would make this and <see cref="TakeoverWarmup"/> unnecessary.
 /// </remarks>
 static class Warmup
 {
-    /// <param name="url">This node's own interface.</param>
+    /// <param name="url">The address of this node's API.</param>
     public static async Task RunAsync(string url)
     {
         var reply = new ExtendVolumeReply($"{Guid.Empty}", AllocatedBytes: 0, MaximumBytes: 0, Epoch: 0, Seqno: 0,
             [new SegmentReply("", 0, 0)]);
         _ = JsonSerializer.Deserialize<ExtendVolumeReply>(JsonSerializer.Serialize(reply, WireJson.Options), WireJson.Options);
-        // Nobody waits for it. A node that finds the asker gone refuses it as a stranger, and says so in the pool's history.
+        // Use a long timeout. If the client disconnected early, the node could not identify it, and would log a denial in the event log.
         await using var self = new NodeClient(url, TimeSpan.FromMinutes(2));
         try
         {
-            // As a host asks for its guest.
+            // Use the form of request that a host sends for its guest.
             await self.AskAsync(new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" });
         }
         catch (Refusal)
         {
-            // As it must be: there is no such volume, or no SPM yet.
+            // Expected: the volume does not exist, or there is no SPM yet.
         }
     }
 }

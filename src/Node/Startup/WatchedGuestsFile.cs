@@ -4,8 +4,8 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Startup;
 
-/// <summary>Kept in a file beside the sockets of the volumes.</summary>
-/// <param name="boot">Guests of another one are gone.</param>
+/// <summary>Stores the list of watched guests in a file next to the volume sockets.</summary>
+/// <param name="boot">The current boot id. A list from another boot is ignored.</param>
 sealed class WatchedGuestsFile(string directory, Guid boot) : IWatchedGuests
 {
     static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { WriteIndented = true };
