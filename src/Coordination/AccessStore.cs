@@ -2,10 +2,10 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>Who may ask a pool from other machines, as it stands on the LUN: every host reads it, the SPM writes it.</summary>
+/// <summary>Stores the grants and the CA certificate on the LUN. Every host reads them, and only the SPM writes them.</summary>
 /// <remarks>
-/// Both copies are written, the older one first. So a write of a former SPM that lands late spoils one of them at most; and its sequence number,
-/// which begins with the epoch, is lower than any of the SPM that followed.
+/// The two copies are written in turn, the older one first, so a former SPM's late write can overwrite at most one. Readers ignore it,
+/// because the epoch in the high bits makes its sequence number lower than any of the next SPM.
 /// </remarks>
 sealed class AccessStore(IControlArea ground)
 {
@@ -13,28 +13,28 @@ sealed class AccessStore(IControlArea ground)
 
     ILeaseArea? area;
 
-    /// <summary>Read whenever somebody shows a token: never in the way of a renewal.</summary>
+    /// <summary>Token checks read through a separate handle, so that they cannot delay a lease renewal.</summary>
     ILeaseArea Area => area ??= ground.Aside(new Region(SpmLayout.Grants.OffsetBytes, SpmLayout.Grants.SizeBytes + SpmLayout.Authority.SizeBytes));
 
     static long AuthorityOffset => SpmLayout.Authority.OffsetBytes - SpmLayout.Grants.OffsetBytes;
 
-    /// <returns>Null for a number that was never given.</returns>
+    /// <returns>Null if the number was never assigned, or both copies are damaged.</returns>
     public async Task<GrantRecord?> ReadGrantAsync(int number)
     {
         var sector = ground.Layout.SectorSize;
         return (await ReadAsync((number - 1) * sector, SpmLayout.Grants.SizeBytes / 2, 1, GrantsFrom(number)))[0].Copies.Newest;
     }
 
-    /// <returns>Of number g at index g − 1. What is there and cannot be believed is none that may be given anew.</returns>
+    /// <returns>Grant g at index g − 1. The number of an unreadable record must not be reassigned.</returns>
     public Task<(RecordCopies<GrantRecord> Copies, bool IsUnreadable)[]> ReadGrantsAsync() =>
         ReadAsync(0, SpmLayout.Grants.SizeBytes / 2, GrantRecord.Most, GrantsFrom(1));
 
     public async Task<RecordCopies<AuthorityRecord>> ReadAuthorityAsync() => (await ReadAsync(
         AuthorityOffset, SpmLayout.Authority.SizeBytes / 2, 1, (ReadOnlySpan<byte> sector, int _, out AuthorityRecord? record) => AuthorityRecord.TryParse(sector, ground.Superblock.Pool, out record)))[0].Copies;
 
-    /// <param name="before">What is there.</param>
-    /// <param name="record">By its sequence number.</param>
-    /// <exception cref="Refusal">The term is over. Sent again, the request is harmless.</exception>
+    /// <param name="before">The copies that are currently stored.</param>
+    /// <param name="record">Builds the record for a given sequence number.</param>
+    /// <exception cref="Refusal">The term has ended. It is safe to retry the request.</exception>
     public Task WriteAsync(PoolFence fence, int number, RecordCopies<GrantRecord> before, Func<ulong, GrantRecord> record) => WriteAsync(
         fence, before, SpmLayout.Grants.OffsetBytes + (number - 1) * ground.Layout.SectorSize, SpmLayout.Grants.SizeBytes / 2, sector => record(Next(fence, before)).Format(sector));
 

@@ -2,7 +2,7 @@ using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>The region of the pool's history on its LUN.</summary>
+/// <summary>The region of the LUN that stores the event log.</summary>
 sealed class EventArea(IControlArea ground)
 {
     ILeaseArea? area;
@@ -11,7 +11,7 @@ sealed class EventArea(IControlArea ground)
 
     public int SectorSize => ground.SectorSize;
 
-    /// <summary>On first use the device is opened once more for it, which takes as long as it takes to answer.</summary>
+    /// <summary>The first use reopens the device, which blocks if the device does not respond.</summary>
     public ILeaseArea Area => area ??= ground.Aside(SpmLayout.Events);
 
     /// <exception cref="IOException">The device failed.</exception>
@@ -27,7 +27,7 @@ sealed class EventArea(IControlArea ground)
         return EventReading.Of(found);
     }
 
-    /// <summary>A few small reads instead of all of it: whatever is new begins at one of a few places.</summary>
+    /// <summary>Checks for new blocks without reading the whole log, since they can start at only a few offsets.</summary>
     public async Task<bool> HasNewsAsync(EventReading known)
     {
         var epoch = known.Blocks is [.., var last] ? last.Epoch : 0;

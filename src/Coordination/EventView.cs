@@ -3,11 +3,11 @@ using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>The pool's history for whoever only reads it, whether there is an SPM or not.</summary>
-/// <remarks>Kept between two questions: who follows the history asks each second, and mostly nothing is new.</remarks>
+/// <summary>Reads the event log on any host, with or without an SPM.</summary>
+/// <remarks>The events are cached, because a client that follows the log polls every second and usually finds nothing new.</remarks>
 sealed class EventView(EventArea area)
 {
-    /// <summary>The series and the manifest of the entries that are ours.</summary>
+    /// <summary>The persistence id and the manifest of pool events.</summary>
     public const string Series = "pool", Manifest = "event/1";
 
     readonly SemaphoreSlim turn = new(1);
@@ -33,7 +33,7 @@ sealed class EventView(EventArea area)
         }
     }
 
-    /// <returns>Null for what is none of ours, or of a later version.</returns>
+    /// <returns>Null if the entry is not a pool event in a format that this release knows.</returns>
     public static PoolEvent? Parse(string manifest, ReadOnlySpan<byte> payload)
     {
         try

@@ -4,7 +4,7 @@ using LeaseError = OvirtSpm.Leases.OnDisk.RecordError;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>Reads leases and records of a pool and says what cannot be believed, with the place.</summary>
+/// <summary>Checks a pool's leases and host records, and reports the location of any damage.</summary>
 static class GroundCheck
 {
     public static async Task HostIdsAsync(ILeaseArea ids, string lockspace, List<Finding> findings)

@@ -6,10 +6,10 @@ namespace OvirtSpm.Coordination;
 /// <summary>What a shared domain of any kind stores: host ids, leases, host records, the journal and the event log.</summary>
 interface IControlArea : IHostIds, IDisposable
 {
-    /// <summary>The SPM's resource, as oVirt calls it.</summary>
+    /// <summary>oVirt's resource name for the SPM lease.</summary>
     public const string SpmResource = "SDM";
 
-    /// <summary>The domain's.</summary>
+    /// <summary>The domain's UUID.</summary>
     Guid Uuid { get; }
 
     /// <summary>The storage kind, as the API reports it.</summary>
@@ -21,63 +21,68 @@ interface IControlArea : IHostIds, IDisposable
 
     int SectorSize => Ids.SectorSize;
 
-    /// <summary>Has the SPM's lease.</summary>
+    /// <summary>The area that contains the SPM lease.</summary>
     ILeaseArea Leases { get; }
 
     long SpmLeaseOffset => DomainLimits.SpmLeaseSlot * DomainLimits.AlignmentBytes;
 
-    /// <summary>Leases that users name, and the index that finds them.</summary>
+    /// <summary>The named leases and their index.</summary>
     ILeaseArea ExternalLeases { get; }
 
-    /// <summary>Records of ours; <see cref="SpmLayout"/> says what lies where.</summary>
+    /// <summary>The area for ovirt-spm's own records, laid out by <see cref="SpmLayout"/>.</summary>
     ILeaseArea Spm { get; }
 
-    /// <summary>Its identity.</summary>
+    /// <summary>The superblock of <see cref="Spm"/>, which identifies the pool.</summary>
     Superblock Superblock { get; }
 
     SpmLayout Layout => Superblock.Layout;
 
     JournalPlace Journal { get; }
 
-    /// <summary>The storage itself refuses what a host sends after others took its place, so no watchdog is needed.</summary>
+    /// <summary>Whether the storage itself rejects writes from a host that has been replaced, so that no watchdog is needed.</summary>
     bool RefusesLateWrites => false;
 
-    /// <summary>A part of <see cref="Spm"/> for what no safety rests on: neither the SPM lease nor the end of a term waits for this I/O. The host id does (R8).</summary>
+    /// <summary>
+    /// Opens a region of <see cref="Spm"/> for I/O that is not safety-critical. Releasing the SPM lease or ending a term does not wait for
+    /// this I/O, but releasing the host id does (R8).
+    /// </summary>
     ILeaseArea Aside(Region part);
 
-    /// <summary>R7: an exclusive lock on a host id's sector, held by the very file description that writes it.</summary>
+    /// <summary>R7: locks a host id's sector exclusively, through the same open file description that writes it.</summary>
     bool TryLockHostId(int hostId);
 
-    /// <summary>Gives a lock back under which nothing was written.</summary>
+    /// <summary>Releases the lock. Call this only if nothing was written under it.</summary>
     void UnlockHostId(int hostId);
 
-    /// <summary>What processes lock that were started under a lease of this host id: bytes that no other lock covers.</summary>
+    /// <summary>The byte range locked by processes that were started under a lease of this host id. It overlaps no other lock.</summary>
     ByteRange HeirsOf(int hostId);
 
-    /// <returns>False while such a process runs.</returns>
+    /// <returns>False while a process holds a lock on <see cref="HeirsOf"/>.</returns>
     bool HasNoHeirs(int hostId);
 
     /// <summary>R8: completes when every metadata, lease and record write issued so far has returned from the kernel.</summary>
     Task WhenControlWritesReturnedAsync();
 
-    /// <summary>R8: completes at the first moment without a write on its way, guest data included. Close the volumes first: guests that write
-    /// without a pause leave no such moment.</summary>
+    /// <summary>
+    /// R8: completes as soon as no write is in flight, including guest writes. Close the volumes first, or a busy guest can delay this
+    /// indefinitely.
+    /// </summary>
     Task WhenAllWritesReturnedAsync();
 
     /// <summary>R48: evidence of which machine a host id belongs to.</summary>
     Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self);
 
-    /// <summary>Takes over what a killed command of this machine left in the activation map of its host id.</summary>
+    /// <summary>Adopts the entries that a killed command on this machine left in its host id's activation map.</summary>
     Task AdoptActivationsAsync(Membership membership) => Task.CompletedTask;
 
     /// <summary>R37: the open term that the metadata names; null if there is none, or the metadata is lost.</summary>
     Task<OpenTerm?> ReadOpenTermAsync() => Task.FromResult<OpenTerm?>(null);
 
-    /// <summary>R19: the timeouts as they stand on the storage now.</summary>
-    /// <returns>Null when they are lost there: nobody else can come with others.</returns>
-    /// <exception cref="Refusal">They cannot be read.</exception>
+    /// <summary>R19: reads the pool's current timeouts from the storage.</summary>
+    /// <returns>Null if the stored timeouts are lost, in which case no host can join with different ones.</returns>
+    /// <exception cref="Refusal">The timeouts cannot be read.</exception>
     Task<LeaseTiming?> ReadTimingAsync();
 }
 
-/// <summary>Bytes of a device or file.</summary>
+/// <summary>A byte range of a device or file.</summary>
 readonly record struct ByteRange(string Path, long OffsetBytes, long LengthBytes);

@@ -2,35 +2,40 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>A device or file that has leases, records or metadata, opened once.</summary>
+/// <summary>An open device or file that stores leases, records or metadata.</summary>
 public interface IControlDevice : IDisposable
 {
-    /// <summary>What the user called it.</summary>
+    /// <summary>The path as the user specified it.</summary>
     string Path { get; }
 
     int SectorSize { get; }
 
     long SizeBytes { get; }
 
-    /// <summary>Metadata and the journal: written by the SPM alone.</summary>
+    /// <summary>Access to the metadata and the journal, which only the SPM writes.</summary>
     IPvArea Metadata { get; }
 
-    /// <summary>Leases, records and maps: small durable writes at fixed places.</summary>
+    /// <summary>Opens a range for leases, records and maps, which need small durable writes at fixed offsets.</summary>
     ILeaseArea Window(long offsetBytes, long lengthBytes);
 
-    /// <summary>As <see cref="Window"/>, for what no safety rests on: neither the SPM lease nor the end of a term waits for this I/O. The host id does (R8).</summary>
+    /// <summary>
+    /// Like <see cref="Window"/>, for I/O that is not safety-critical. Releasing the SPM lease or ending a term does not wait for this I/O,
+    /// but releasing the host id does (R8).
+    /// </summary>
     ILeaseArea Aside(long offsetBytes, long lengthBytes) => Window(offsetBytes, lengthBytes);
 
-    /// <summary>R7: an exclusive lock of this machine's kernel on a range, held by the very file description that writes it.</summary>
+    /// <summary>R7: takes an exclusive kernel lock on a range, through the same open file description that writes it.</summary>
     bool TryLock(long offsetBytes, long lengthBytes);
 
-    /// <summary>Gives a lock back under which nothing was written.</summary>
+    /// <summary>Releases the lock. Call this only if nothing was written under it.</summary>
     void Unlock(long offsetBytes, long lengthBytes);
 
     /// <summary>R8: completes when every metadata, lease and record write issued so far has returned from the kernel.</summary>
     Task WhenControlWritesReturnedAsync();
 
-    /// <summary>R8: completes at the first moment without a write on its way, guest data included. Close the volumes first: guests that write
-    /// without a pause leave no such moment.</summary>
+    /// <summary>
+    /// R8: completes as soon as no write is in flight, including guest writes. Close the volumes first, or a busy guest can delay this
+    /// indefinitely.
+    /// </summary>
     Task WhenAllWritesReturnedAsync();
 }

@@ -5,11 +5,13 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>Where a journal lies on a device, and reading it.</summary>
-/// <param name="OffsetBytes">Of the volume that holds the journal's region.</param>
+/// <summary>Locates and reads the journal on a device.</summary>
+/// <param name="OffsetBytes">The device offset of the volume that contains the journal.</param>
 sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometry, Guid Pool)
 {
-    /// <param name="text">The metadata that is chosen: it decides whether the log's last commit took effect. Null when none can be read.</param>
+    /// <param name="text">
+    /// The selected metadata, which shows whether the journal's last commit took effect. Null if no copy is readable.
+    /// </param>
     /// <exception cref="IOException">The device failed.</exception>
     public async ValueTask<JournalReading> ReadAsync(VolumeGroup? text)
     {
@@ -24,7 +26,7 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
         var segment = ArrayPool<byte>.Shared.Rent(JournalGeometry.SegmentBytes);
         var reading = await JournalReading.ReadAsync(
             Geometry, glances.MoveToImmutable(), index => ReadSegmentAsync(index, segment.AsMemory(0, JournalGeometry.SegmentBytes)), block => TookEffect(text, block));
-        // Not after a failure: whoever gave up on a read does not know whether the device is done with the memory.
+        // Deliberately not in a finally block: after a failed read, the device may still write to the buffer.
         ArrayPool<byte>.Shared.Return(segment);
         return reading;
     }
@@ -35,10 +37,10 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
         return bytes;
     }
 
-    /// <summary>R24: the successor decides from the text.</summary>
+    /// <summary>R24: determines from the metadata text whether a journal block's commit took effect.</summary>
     /// <remarks>
-    /// A text of ours with this number is this commit's: an epoch has one writer, and a block whose commit failed is overwritten by the next
-    /// attempt. A foreign text with the same number was put where ours would have gone.
+    /// A text of ours with the same version belongs to this commit: an epoch has one writer, and the next attempt overwrites the block of a
+    /// failed commit. A foreign text with the same version was written instead of ours.
     /// </remarks>
     static bool TookEffect(VolumeGroup? text, JournalBlock block)
     {

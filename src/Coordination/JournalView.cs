@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>The journal as it lies on the LUN, for people: no lease, whatever the SPM is doing.</summary>
+/// <summary>Reads the stored journal for display. It takes no lease and does not depend on the SPM.</summary>
 static class JournalView
 {
     const int ShownAnswers = 16;

@@ -10,7 +10,7 @@ static class LeaseIndexStore
         return XleasesIndex.Read(bytes, ground.Lockspace);
     }
 
-    /// <summary>Writes all of it: marked as being changed first, and the mark taken away by the last, single-sector write.</summary>
+    /// <summary>Rewrites the whole index with the updating flag set, then clears the flag with a single-sector write.</summary>
     /// <remarks>A crash in between leaves an index that every reader, oVirt's too, refuses until it is rebuilt.</remarks>
     public static async Task WriteWholeAsync(ILeaseArea area, string lockspace, DateTimeOffset now, IReadOnlyDictionary<int, XleasesRecord> records)
     {
@@ -20,14 +20,14 @@ static class LeaseIndexStore
         await area.WriteAsync(XleasesLayout.IndexOffsetBytes, image.AsMemory(0, area.SectorSize).ToArray());
     }
 
-    /// <summary>One record, by one single-sector write.</summary>
+    /// <summary>Updates one record with a single-sector write.</summary>
     public static async Task WriteRecordAsync(ILeaseArea area, XleasesIndex index, int number, XleasesRecord record)
     {
         var (offset, sector) = index.With(number, record, area.SectorSize);
         await area.WriteAsync(XleasesLayout.IndexOffsetBytes + offset, sector);
     }
 
-    /// <summary>For people: why the index cannot be used, and what to do.</summary>
+    /// <summary>Explains to the user why the index cannot be used, and how to repair it.</summary>
     public static string Explain(XleasesError error) => error switch
     {
         XleasesError.Empty => "the volume 'xleases' has no index; create it from the existing leases with 'spm lease rebuild-index'",

@@ -3,11 +3,11 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>Makes the leases and records that every pool begins with.</summary>
-/// <param name="Pool">The pool's own uuid.</param>
+/// <summary>Formats the leases and records of a new pool.</summary>
+/// <param name="Pool">The pool's UUID, as distinct from the domain's.</param>
 sealed record NewGround(ILeaseArea Ids, ILeaseArea Leases, ILeaseArea ExternalLeases, ILeaseArea Spm, Guid Domain, Guid Pool)
 {
-    /// <summary>The superblock comes last: whoever finds one may rely on everything else.</summary>
+    /// <summary>Formats all areas. The superblock is written last, so its presence proves that the rest is complete.</summary>
     public async Task FormatAsync(int ioTimeoutSeconds, DateTimeOffset now)
     {
         var (geometry, lockspace) = (LeaseGeometry.For(Ids.SectorSize, (int)DomainLimits.AlignmentBytes), Domain.ToString());
@@ -18,7 +18,7 @@ sealed record NewGround(ILeaseArea Ids, ILeaseArea Leases, ILeaseArea ExternalLe
         await FormatRecordsAsync();
     }
 
-    /// <summary>Ours alone, for a domain whose leases are another's.</summary>
+    /// <summary>Formats only ovirt-spm's own records, as for an adopted domain, which already has its leases.</summary>
     public async Task FormatRecordsAsync()
     {
         foreach (var write in SpmVolumeCreation.Writes(new Superblock(Pool, Domain, SpmLayout.Create(Spm.SectorSize))))

@@ -4,10 +4,10 @@ using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>The journal of one term: what is begun, what ended, what was given away, who was answered.</summary>
+/// <summary>The journal of one term: it records the start and end of operations, extent allocations, and replies to requests.</summary>
 /// <remarks>
-/// Only the pool's one writer writes it: beside the texts of a commit, at no flush of its own, or by itself once a second when something
-/// waits that belongs to no commit. Any thread may read it.
+/// Only the pool's writer writes the journal. Records are written with a commit's texts and share their flush; pending records that belong
+/// to no commit are otherwise appended once a second. Any thread may read it.
 /// </remarks>
 sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading before) : ICommitJournal
 {
@@ -19,13 +19,15 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     ulong lastOperation = before.State().LastOperation;
     int underWay;
 
-    /// <summary>What the takeover found that cannot be believed.</summary>
+    /// <summary>The damage that the takeover found in the journal.</summary>
     public ImmutableArray<JournalDamage> Damage => before.Damage;
 
-    /// <summary>Called with an operation that nobody attends to any more and that has not ended.</summary>
+    /// <summary>Called when an operation is left by its owner while it is still open.</summary>
     public Action? Abandoned { get; set; }
 
-    /// <summary>Gives an operation its number; it is open once the record has been committed, and its caller's until <see cref="Leave"/>.</summary>
+    /// <summary>
+    /// Assigns a number to a new operation, which is open once its record is committed. The caller owns it until <see cref="Leave"/>.
+    /// </summary>
     public JournalRecord.Begun Begin(OperationKind kind, RequestId? request, Guid volume, long fromBytes = 0, long toBytes = 0)
     {
         lock (gate)
@@ -35,7 +37,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         }
     }
 
-    /// <summary>Takes on an open operation that nobody attends to.</summary>
+    /// <summary>Takes ownership of an open operation, unless it already has an owner.</summary>
     public bool TryAttend(JournalRecord.Begun operation)
     {
         lock (gate)
@@ -69,7 +71,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         }
     }
 
-    /// <summary>R24: what is known of a request.</summary>
+    /// <summary>R24: looks up the recorded state of a request.</summary>
     public (JournalRecord.Answered? Answer, bool IsForgotten, bool IsOpen) Find(RequestId request)
     {
         lock (gate)
@@ -83,7 +85,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         }
     }
 
-    /// <summary>For the next commit.</summary>
+    /// <summary>Sets the records to be written with the next commit.</summary>
     public void Stage(ImmutableArray<JournalRecord> records)
     {
         lock (gate)
@@ -92,7 +94,9 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         }
     }
 
-    /// <summary>Belongs to no commit: goes along with the next one, or by itself soon.</summary>
+    /// <summary>
+    /// Queues records that belong to no commit. They are written with the next commit or the next <see cref="AppendAsync"/>.
+    /// </summary>
     public void Later(params IEnumerable<JournalRecord> records)
     {
         lock (gate)
@@ -114,7 +118,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     {
         lock (gate)
         {
-            // Also what did not happen is not told with the next commit: that may be the adoption of somebody else's text.
+            // Drop the staged records after a failure, too. They do not describe the next commit, which may adopt a foreign text.
             staged = [];
             if (tookEffect)
             {
@@ -127,9 +131,9 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         }
     }
 
-    /// <summary>Writes what waits. Not beside a commit: the pool's writer calls both.</summary>
-    /// <returns>False when something waits and was not written: it is too large, or the fence lets nothing through.</returns>
-    /// <exception cref="IOException">R6: it may still land, so nothing more may be written in this epoch.</exception>
+    /// <summary>Writes the queued records. This never overlaps a commit, because the pool's writer performs both.</summary>
+    /// <returns>False if queued records were not written, because they are too large or the fence rejected the write.</returns>
+    /// <exception cref="IOException">R6: the write may still complete, so nothing more may be written in this epoch.</exception>
     public async ValueTask<bool> AppendAsync(PoolFence fence)
     {
         CommitNoteWrite note;
@@ -158,7 +162,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         return true;
     }
 
-    /// <summary>What has not been written yet and is not wanted any more.</summary>
+    /// <summary>Removes queued records that have not been written yet.</summary>
     public void Withdraw(IEnumerable<JournalRecord> records)
     {
         lock (gate)

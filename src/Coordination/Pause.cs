@@ -2,11 +2,11 @@ namespace OvirtSpm.Coordination;
 
 static class Pause
 {
-    /// <summary>A delay for <see cref="Task.WhenAny(Task[])"/>; being stopped ends it like running out does.</summary>
+    /// <summary>A delay for <see cref="Task.WhenAny(Task[])"/> that completes normally when it is cancelled.</summary>
     /// <remarks>
-    /// A cancelled <see cref="Task.Delay(TimeSpan, TimeProvider, CancellationToken)"/> continues on a thread of the pool, also
-    /// where everything else runs on one: such a run could not be replayed from its seed. Here stopping makes the timer due, so the
-    /// caller goes on where timers run and never inside the cancellation. Every host pauses several times a second.
+    /// A cancelled <see cref="Task.Delay(TimeSpan, TimeProvider, CancellationToken)"/> continues on the thread pool, even in the
+    /// single-threaded simulation, which could then not be replayed from its seed. Here, cancellation makes the timer due instead, so the
+    /// caller continues in a timer callback and never inside the cancellation. Every host calls this several times a second.
     /// </remarks>
     public static Task ForAsync(TimeSpan time, TimeProvider clock, CancellationToken stop) =>
         time <= TimeSpan.Zero || stop.IsCancellationRequested ? Task.CompletedTask : new Running().Begin(time, clock, stop);
@@ -23,7 +23,7 @@ static class Pause
             stopping = stop.UnsafeRegister(static pause => ((Running)pause!).timer!.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan), this);
             if (Task.IsCompleted)
             {
-                // It ran out on another thread before that one could see the registration.
+                // The timer may have fired on another thread before the registration was stored.
                 stopping.Dispose();
             }
             return Task;

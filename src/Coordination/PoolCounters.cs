@@ -1,6 +1,6 @@
 namespace OvirtSpm.Coordination;
 
-/// <summary>What the writer did, counted for status, metrics and the demo's summary.</summary>
+/// <summary>Counts the activity of the pool's writer, for status, metrics and the demo's summary.</summary>
 sealed class PoolCounters
 {
     long commits, requests, foreignWrites, staleWrites, guestBytes;
@@ -14,26 +14,27 @@ sealed class PoolCounters
     /// <summary>R6: stale writes of a former SPM that were found and replaced from memory.</summary>
     public long StaleWrites => Interlocked.Read(ref staleWrites);
 
-    /// <summary>Called after every acknowledged commit: requests in it, time from taking them to durable.</summary>
+    /// <summary>
+    /// Called after each acknowledged commit with its number of requests, and the time from dequeuing them until the commit was durable.
+    /// </summary>
     public Action<int, TimeSpan>? OnCommit { get; init; }
 
     public Action? OnForeignWrite { get; init; }
 
-    /// <summary>Told what was found.</summary>
+    /// <summary>Called with a description of each stale write that is found.</summary>
     public Action<string>? OnStaleWrite { get; init; }
 
-    /// <summary>A commit whose outcome is not known (R1).</summary>
+    /// <summary>Called when the outcome of a commit is unknown (R1).</summary>
     public Action? OnUnknown { get; init; }
 
-    /// <summary>An extend was answered: <c>done</c>, or the refusal's code.</summary>
+    /// <summary>Called with the outcome of each extend: <c>done</c>, or the refusal's code.</summary>
     public Action<string>? OnExtend { get; init; }
 
-    /// <summary>An extend that was refused, and why.</summary>
     public Action<ExtendVolumeRequest, Refusal>? OnExtendRefused { get; init; }
 
     public Action? OnTakeover { get; init; }
 
-    /// <summary>A fence agent was run: whether the host is fenced, and what happened.</summary>
+    /// <summary>Called after a fence agent has run, with whether the host is fenced and a description of the result.</summary>
     public Action<bool, string>? OnFence { get; init; }
 
     /// <summary>Called after each commit and each scrub with the group, and the bytes allocated to guests so far.</summary>

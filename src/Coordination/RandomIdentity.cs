@@ -1,6 +1,6 @@
 namespace OvirtSpm.Coordination;
 
-/// <summary>Identities from the one source of randomness, so that a simulation can replay them.</summary>
+/// <summary>Generates identifiers from the injected source of randomness, so that a simulation can replay them.</summary>
 static class RandomIdentity
 {
     /// <summary>A random uuid (RFC 9562, version 4).</summary>

@@ -2,12 +2,12 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Coordination;
 
-/// <summary>The pool's identity, and where records lie in the volume <c>spm</c>.</summary>
-/// <param name="FirstError">Why the first superblock is not believed while the second one serves; None when all is well.</param>
+/// <summary>The superblock as read from the <c>spm</c> volume: the pool's identity and the layout of its records.</summary>
+/// <param name="FirstError">Why the primary superblock is invalid if the backup is in use; otherwise None.</param>
 readonly record struct SuperblockReading(Superblock Superblock, RecordError FirstError)
 {
-    /// <param name="path">Of the domain, for people.</param>
-    /// <exception cref="Refusal">Neither of the two can be believed.</exception>
+    /// <param name="path">The domain's path, for error messages.</param>
+    /// <exception cref="Refusal">The primary superblock is invalid and the backup cannot replace it.</exception>
     public static async Task<SuperblockReading> ReadAsync(ILeaseArea spm, Guid domain, string path)
     {
         var sector = new byte[spm.SectorSize];
@@ -16,8 +16,8 @@ readonly record struct SuperblockReading(Superblock Superblock, RecordError Firs
         var error = first;
         if (error is RecordError.Empty or RecordError.WrongMagic or RecordError.WrongChecksum)
         {
-            // Damaged, not strange: the second one was written first and says the same. What a later version or another
-            // pool wrote is never worked around.
+            // The primary is damaged, so use the backup, which was written first with the same contents. Never fall back if the primary
+            // belongs to a later version or another pool.
             await spm.ReadAsync(SpmLayout.SuperblockCopyOffsetBytes, sector);
             error = Superblock.TryParse(sector, domain, out superblock) == RecordError.None ? RecordError.None : error;
         }

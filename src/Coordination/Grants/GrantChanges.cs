@@ -1,6 +1,6 @@
 namespace OvirtSpm.Coordination.Grants;
 
-/// <summary>Gives and takes back what people on other machines may do: the SPM's work, one change at a time.</summary>
+/// <summary>Adds and revokes grants on the SPM, one change at a time.</summary>
 sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wallClock)
 {
     readonly AccessStore store = new(ground);
@@ -34,7 +34,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
             }
         }
         var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant)).Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsOver(now) != false)
-            // A number that was given before is the last choice: its old token reads better in a log when it stays unknown.
+            // Reuse a number only as a last resort, so that an old token in a log is not confused with a new grant.
             .OrderBy(one => one.grant.Copies.Newest?.Sequence ?? 0).Select(one => (one.Number, one.grant.Copies)).FirstOrDefault();
         if (free == 0)
         {
@@ -65,7 +65,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
             $"no user named '{asked.Name}' has access{(asked.Role is null ? "" : $" as {asked.Role}")}. 'spm access list' shows who does.");
     });
 
-    /// <param name="replaces">The pin of the one that it takes the place of; null where there is none.</param>
+    /// <param name="replaces">The pin of the CA to replace; null if there is none yet.</param>
     public Task SetAuthorityAsync(byte[] certificate, string? replaces) => AloneAsync(async () =>
     {
         var before = await store.ReadAuthorityAsync();
@@ -85,7 +85,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
         try
         {
             var result = await change();
-            // R1: after the deadline another SPM may have read what was there before.
+            // R1: do not acknowledge after the deadline, because another SPM may already have read the old state.
             return fence.MayWrite() ? result : throw Refusal.Unknown(
                 "this host stopped being SPM while it was updating the access list. It is safe to retry.");
         }
@@ -95,7 +95,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
         }
     }
 
-    /// <summary>Host ids and addresses make it long; who it is stands at its beginning.</summary>
+    /// <summary>Truncates the caller's description. The name comes first, so host ids and addresses are cut before it.</summary>
     static string Short(string by)
     {
         while (System.Text.Encoding.UTF8.GetByteCount(by) > GrantRecord.MostTextBytes)

@@ -2,10 +2,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Coordination.Grants;
 
-/// <summary>Who may ask a pool from other machines, for people.</summary>
+/// <summary>Converts the stored grants and the CA certificate to API replies.</summary>
 static class GrantList
 {
-    /// <returns>Also of those that have ended by themselves.</returns>
+    /// <returns>All grants that have not been revoked, including expired ones.</returns>
     public static async Task<AccessReply> ReadAsync(IControlArea ground)
     {
         var store = new AccessStore(ground);

@@ -1,14 +1,14 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>May a person say of this host that it is dead?</summary>
+/// <summary>Checks whether an operator may confirm that a host is dead.</summary>
 sealed class DeadHostCheck(Membership membership)
 {
-    /// <param name="hosts">All that the person may mean.</param>
+    /// <param name="hosts">The hosts that match the operator's argument.</param>
     public static KnownHost Only(IReadOnlyList<KnownHost> hosts)
     {
         if (hosts.Count > 1)
         {
-            // The name alone does not say which machine is meant, and the wrong one may be writing.
+            // Refuse an ambiguous name, because the wrong machine may still be writing.
             throw Refusal.Conflict(
                 $"several host ids have the name '{hosts[0].Name}': " +
                 $"{string.Join(", ", hosts.Select(one => $"{one.Id} ({one.State.ToString().ToLowerInvariant()})"))}. " +
@@ -17,7 +17,7 @@ sealed class DeadHostCheck(Membership membership)
         return hosts[0];
     }
 
-    /// <exception cref="Refusal">Another one is meant, or it is not proven dead.</exception>
+    /// <exception cref="Refusal">The name does not match, or the host is not proven dead.</exception>
     public void Check(KnownHost host, string name)
     {
         if (host.Id == membership.Identity.HostId)
@@ -62,6 +62,8 @@ sealed class DeadHostCheck(Membership membership)
         }
     }
 
-    /// <summary>In whole seconds: silence is seen with a renewal of our own, so that it may have lasted long enough and not be proven yet.</summary>
+    /// <summary>
+    /// The remaining wait in whole seconds. It includes a renewal interval, because only this host's next renewal can prove the death.
+    /// </summary>
     double Left(TimeSpan silence) => Math.Ceiling((silence + membership.Timing.RenewalInterval + LeaseTiming.RenewalPause).TotalSeconds);
 }

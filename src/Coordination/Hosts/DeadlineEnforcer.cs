@@ -1,14 +1,16 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>What ends a term that does not end by itself: the process is killed, the machine is reset, the lease is not renewed.</summary>
+/// <summary>Ends a term that does not end by itself, by killing the process, resetting the machine, or vetoing renewals.</summary>
 /// <remarks>
-/// R21: on guard from the moment the SPM lease is ours until the fence is closed and every write has returned. Then the timer and the
-/// watchdog are disarmed, and the node and its guests' volumes live on: a read that hangs changes nothing.
+/// R21: the timer and the watchdog are armed from the acquisition of the SPM lease until the fence is closed and every write has completed.
+/// After that, the node and its guests keep running, even if a read hangs.
 /// </remarks>
-/// <param name="stuckAfter">R27: one step of the pool's writer may take as long as a lease lasts; each of its I/Os may take T.</param>
+/// <param name="stuckAfter">
+/// R27: the limit for one step of the metadata writer, normally the duration of a lease. Each I/O of a step may take T.
+/// </param>
 sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer? killTimer, TimeSpan stuckAfter, ILeaseObserver? inner = null) : ILeaseObserver
 {
-    /// <summary>Nothing kills or resets: for offline verbs and simulations.</summary>
+    /// <summary>Creates an enforcer without a kill timer or watchdog, for offline commands and simulations.</summary>
     public DeadlineEnforcer(TimeSpan stuckAfter, ILeaseObserver? inner = null) : this(WatchdogKind.None, new NoWatchdog(), null, stuckAfter, inner)
     {
     }
@@ -33,9 +35,11 @@ sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer?
         }
     }
 
-    /// <summary>Before anything is written under the lease.</summary>
-    /// <param name="deadline">Of the host id, read when no renewal can come between: a renewal that did would go by unseen, and what is armed with
-    /// the deadline before it kills a host that lives. Null: the host id is lost.</param>
+    /// <summary>Arms the timer and the watchdog. Call it before any write under the lease.</summary>
+    /// <param name="deadline">
+    /// Returns the host id's deadline, or null if the id is lost. It is called under the lock; otherwise a concurrent renewal could be
+    /// missed, and the outdated deadline would kill a healthy host.
+    /// </param>
     /// <returns>Why this term must not begin; null when all is armed.</returns>
     public string? Begin(PoolFence fence, Func<TimeSpan?> deadline)
     {
@@ -51,7 +55,9 @@ sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer?
         }
     }
 
-    /// <summary>Closed, a fence lets nothing more through: disarmed when every write has returned. Until then renewals go on moving the deadline.</summary>
+    /// <summary>
+    /// Closes the fence, waits for all writes, and disarms unless another fence is armed. Until then, renewals keep advancing the deadline.
+    /// </summary>
     /// <param name="writesReturned">R8: completes when every write that was issued has returned.</param>
     public async Task DisarmAsync(PoolFence fence, Func<Task> writesReturned)
     {
@@ -67,7 +73,7 @@ sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer?
         }
     }
 
-    /// <summary>The term is over. Until then a writer that is stuck inside it keeps the host id from being renewed.</summary>
+    /// <summary>Disarms and forgets a term. Until then, a writer that is stuck in the term vetoes renewals (R27).</summary>
     public async Task EndAsync(PoolFence fence, Func<Task> writesReturned)
     {
         await DisarmAsync(fence, writesReturned);

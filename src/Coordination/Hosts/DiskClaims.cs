@@ -1,7 +1,7 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>R38: the only way to automatic fencing. It is for requests that write to a disk or delete it.</summary>
-/// <param name="tryFence">Has a host fenced if it is silent, and returns whether its volumes were released.</param>
+/// <summary>R38: the only trigger of automatic fencing. It is used by requests that write to a disk or delete it.</summary>
+/// <param name="tryFence">Fences a host if it is silent, and returns whether its volumes were released.</param>
 sealed class DiskClaims(Func<int, Task<bool>> tryFence)
 {
     /// <summary>For storage and commands that cannot fence.</summary>

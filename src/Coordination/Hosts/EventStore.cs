@@ -2,21 +2,21 @@ using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>The pool's history as the SPM of one term writes it: one write at a time, and the fence is asked before it and when it has returned.</summary>
-/// <remarks>Nothing waits for it, not even the end of the term: <see cref="EventReading"/> knows what to think of a write that lands late.</remarks>
+/// <summary>Writes the event log during one SPM term. Writes are serialized, and the fence is checked before and after each.</summary>
+/// <remarks>The end of a term does not wait for these writes, because <see cref="EventReading"/> recognizes late ones.</remarks>
 sealed class EventStore(EventArea area, PoolFence fence)
 {
     readonly SemaphoreSlim turn = new(1);
 
-    /// <summary>What is there, as long as nothing was written since it was read.</summary>
+    /// <summary>The cached content of the log. Each append invalidates it.</summary>
     EventReading? known;
     EventWriter? writer;
 
     /// <summary>Opens the device and starts to read the log. A failure occurs again, and is reported, when the log is used.</summary>
     public void Open() => _ = ReadAsync().ContinueWith(static read => read.Exception, TaskScheduler.Default);
 
-    /// <summary>Waits for what is being written.</summary>
-    /// <param name="stop">Ends the waiting, not what has begun.</param>
+    /// <summary>Reads the log, after any append in progress has finished.</summary>
+    /// <param name="stop">Cancels the wait, but not a read that has started.</param>
     public async Task<EventReading> ReadAsync(CancellationToken stop = default)
     {
         await turn.WaitAsync(stop);
@@ -30,12 +30,14 @@ sealed class EventStore(EventArea area, PoolFence fence)
         }
     }
 
-    /// <returns>Entries that must be there together are too many for one block: nothing of them was written.</returns>
+    /// <returns>True if the entries of an atomic group do not fit in one block.</returns>
     public static bool IsTooLarge(IEnumerable<EventEntry> together) => !new EventWriter(Guid.Empty, 512, 1, EventReading.Empty).Fits(together);
 
-    /// <param name="groups">Each is there as a whole or not at all.</param>
-    /// <exception cref="Refusal"><see cref="RefusalCode.NotLeader"/>: the term is over and nothing was written. Otherwise some of it may be there.</exception>
-    /// <exception cref="IOException">The device failed; some of it may be there.</exception>
+    /// <param name="groups">Each group is written atomically.</param>
+    /// <exception cref="Refusal">
+    /// The term has ended. With <see cref="RefusalCode.NotLeader"/> nothing was written; otherwise some groups may have been.
+    /// </exception>
+    /// <exception cref="IOException">The device failed. Some groups may have been written.</exception>
     public async Task AppendAsync(IReadOnlyList<IReadOnlyList<EventEntry>> groups, CancellationToken stop = default)
     {
         await turn.WaitAsync(stop);
@@ -53,7 +55,7 @@ sealed class EventStore(EventArea area, PoolFence fence)
                 await writing;
                 if (!fence.MayWrite())
                 {
-                    // R1: a successor may have read before this landed.
+                    // R1: a successor may have read the log before this write completed.
                     throw Refusal.Unknown(Over);
                 }
                 writer.Landed(block);
@@ -62,7 +64,7 @@ sealed class EventStore(EventArea area, PoolFence fence)
         }
         catch
         {
-            // What is there now is read again before anything follows.
+            // The state on disk is unknown, so reread it before the next append.
             writer = null;
             throw;
         }

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>A special volume as the SPM writes it: the fence is asked directly before every write.</summary>
+/// <summary>Wraps a special volume for the SPM, and checks the fence immediately before every write.</summary>
 /// <remarks>
-/// A record of several sectors is several writes, with reads between them. A host that is stopped in the middle would otherwise go on
-/// after its deadline and put an old text over the one of its successor.
+/// Updating a record of several sectors takes several writes and reads. A host that stalls in between could otherwise resume after its
+/// deadline and overwrite its successor's data.
 /// </remarks>
 sealed class FencedArea(ILeaseArea inner, PoolFence fence) : ILeaseArea
 {
@@ -13,7 +13,7 @@ sealed class FencedArea(ILeaseArea inner, PoolFence fence) : ILeaseArea
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => inner.ReadAsync(offsetBytes, buffer);
 
-    /// <exception cref="Refusal">The term is over; nothing was written.</exception>
+    /// <exception cref="Refusal">The term has ended or is interim. This write was not issued.</exception>
     public async ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data)
     {
         fence.RefuseInterim();

@@ -2,17 +2,17 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>Which host id a host takes when nobody chose one.</summary>
+/// <summary>Chooses a host id for a node that has none configured.</summary>
 static class HostIdChoice
 {
-    /// <summary>Those above are for commands that work without a node.</summary>
+    /// <summary>The highest id for a node. Higher ones are reserved for offline commands.</summary>
     public const int Last = OfflineHostIds.First - 1;
 
-    /// <param name="name">Of the host: one that is called host7 gets 7, if nobody had it.</param>
-    /// <param name="taken">Not these: somebody else was faster.</param>
+    /// <param name="name">The host's name. A host named host7 gets id 7 if that is unused.</param>
+    /// <param name="taken">Ids to skip, because another node acquired them first.</param>
     /// <returns>
-    /// One that no host had, or whose host was forgotten. This process has locked its sector (R7), so two nodes that start on one
-    /// machine do not choose the same.
+    /// An id that was never used, or whose host was forgotten. Its sector is locked (R7), so two nodes that start on one machine choose
+    /// different ids.
     /// </returns>
     /// <exception cref="Refusal">There is none left.</exception>
     public static async Task<int> FindAsync(IControlArea ground, string name, IReadOnlySet<int> taken)
@@ -25,7 +25,7 @@ static class HostIdChoice
         foreach (var id in Enumerable.Range(1, Last).Where(id => !taken.Contains(id)))
         {
             var error = LeaderRecord.TryParse(LeaderKind.HostId, sectors.AsSpan((id - 1) * size, size), out var lease);
-            // One that was given back is still that of a host which is only switched off.
+            // A released id is not reused, because its host may only be switched off.
             if (error == RecordError.None && lease is { Timestamp: 0 } && records[id - 1] is { First: null, Second: null } pair
                 && (lease.OwnerGeneration == 0 || HostRemoval.IsErased(lease.Resource.ToString(), pair)))
             {

@@ -3,15 +3,20 @@ using System.Text;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>Who this node is.</summary>
+/// <summary>The identity of a node or an offline command.</summary>
 /// <param name="HostId">1 to 250.</param>
-/// <param name="Name">For people.</param>
-/// <param name="StateDirectory">Where it keeps what must survive its process.</param>
-/// <param name="Url">Where its API answers; empty when nowhere.</param>
+/// <param name="Name">The display name.</param>
+/// <param name="StateDirectory">The directory for state that must survive a restart.</param>
+/// <param name="Url">The advertised API address; empty if there is none.</param>
 public sealed record HostIdentity(int HostId, string Name, string StateDirectory, Guid MachineId, Guid BootId, string Url, string Build)
 {
-    /// <summary>R30: the name under which the host id is held; it tells two holders of one id apart, so it must not repeat.</summary>
-    /// <remarks>A cloned machine has another machine id or another state directory; a twin process is caught by R7's lock. At most 48 bytes.</remarks>
+    /// <summary>
+    /// R30: the name under which the host id is held. It must be unique, because it distinguishes two claimants of one id.
+    /// </summary>
+    /// <remarks>
+    /// A cloned machine needs a different machine id, name or state directory. The lock of R7 catches a duplicate process. The name has at
+    /// most 48 bytes.
+    /// </remarks>
     public string LeaseName
     {
         get
@@ -22,10 +27,10 @@ public sealed record HostIdentity(int HostId, string Name, string StateDirectory
         }
     }
 
-    /// <summary>Only this program holds host ids under such names.</summary>
+    /// <summary>True if a name has the format of <see cref="LeaseName"/>, which only ovirt-spm uses.</summary>
     /// <remarks>
-    /// sanlock's own is a uuid of 36 characters, a dot, and the machine's name; VDSM has sanlock use the uuid alone. Neither fits: what stands
-    /// before our last dot is shorter than a uuid.
+    /// sanlock's default is a 36-character UUID, a dot and the host name, and VDSM uses the UUID alone. Neither matches, because here the
+    /// part before the last dot is shorter than a UUID.
     /// </remarks>
     public static bool IsLeaseName(string name)
     {

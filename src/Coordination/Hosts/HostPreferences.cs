@@ -1,7 +1,10 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>What a host was told to want; kept in its record on the LUN, where every host reads it.</summary>
-/// <remarks>There it outlives the process and its state directory. A host that does not run cannot be told; it does not campaign either.</remarks>
-/// <param name="Preference">0 to 100: the host with more should be SPM.</param>
-/// <param name="Maintenance">It does not want to be SPM.</param>
+/// <summary>A host's election settings. They are stored in its host record, where every host can read them.</summary>
+/// <remarks>
+/// They thus survive the loss of the process and its state directory. A stopped host's settings cannot be changed, but it does not campaign
+/// either.
+/// </remarks>
+/// <param name="Preference">0 to 100. The host with the highest value should be SPM.</param>
+/// <param name="Maintenance">The host avoids the SPM role.</param>
 public readonly record struct HostPreferences(int Preference, bool Maintenance);

@@ -2,18 +2,18 @@ using System.Buffers;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>The host records on the LUN: each host writes its own, everybody reads all.</summary>
+/// <summary>The host records on the LUN. Each host writes its own and reads all.</summary>
 sealed class HostRecordStore(IControlArea ground)
 {
     readonly Lock gate = new();
 
-    /// <summary>Both regions as they were read last, and what they said: what did not change is not parsed again.</summary>
+    /// <summary>Caches both regions and their parsed records, so that unchanged sectors are not parsed again.</summary>
     readonly byte[] lastFirst = new byte[ground.Layout.HostRecordBytes];
     readonly byte[] lastSecond = new byte[ground.Layout.HostRecordBytes];
     readonly HostRecordPair?[] lastPairs = new HostRecordPair?[SpmLayout.Hosts];
     HostRecordPair[] lastAnswer = [];
 
-    /// <summary>Publishes this host's record in the copy that is not the newest believed one, so that a torn write loses nothing.</summary>
+    /// <summary>Writes this host's record without touching the newest valid copy, so that a torn write loses nothing.</summary>
     public async Task PublishAsync(Func<ulong, HostRecord> recordWithSequence, int hostId)
     {
         var pair = await ReadAsync(hostId);
@@ -36,20 +36,20 @@ sealed class HostRecordStore(IControlArea ground)
         return HostRecordPair.Read(first, second, ground.Superblock.Pool, hostId);
     }
 
-    /// <summary>Of every host id, the pair of host h at index h − 1.</summary>
+    /// <summary>Reads the records of all host ids. Host h is at index h − 1.</summary>
     public Task<HostRecordPair[]> ReadAllAsync() => ReadUpToAsync(SpmLayout.Hosts);
 
-    /// <summary>As <see cref="ReadAllAsync"/>, but reads only host ids up to one; of those above it is told what the last reading showed.</summary>
+    /// <summary>Like <see cref="ReadAllAsync"/>, but returns cached records for the ids above <paramref name="highestHost"/>.</summary>
     public async Task<HostRecordPair[]> ReadUpToAsync(int highestHost)
     {
-        // Every host asks all the time; a quarter of a mebibyte of new memory each time would keep the collector busy.
+        // This runs frequently, so use a pooled buffer instead of allocating 256 KiB each time.
         var bytes = highestHost * ground.Layout.SectorSize;
         var buffer = ArrayPool<byte>.Shared.Rent(2 * bytes);
         var (first, second) = (buffer.AsMemory(0, bytes), buffer.AsMemory(bytes, bytes));
         await ground.Spm.ReadAsync(ground.Layout.HostRecordsFirst.OffsetBytes, first);
         await ground.Spm.ReadAsync(ground.Layout.HostRecordsSecond.OffsetBytes, second);
         var pairs = Parse(first.Span, second.Span);
-        // Not after a failure: whoever gave up on a read does not know whether the device is done with the memory.
+        // Return the buffer only on success: after a timeout, the device may still write to it.
         ArrayPool<byte>.Shared.Return(buffer);
         return pairs;
     }

@@ -13,11 +13,11 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
     /// <summary>R40: clears the entries that fencing has voided, which would block the next machine. Runs under the host id.</summary>
     public Func<int, Task> ClearEntries { get; init; } = _ => Task.CompletedTask;
 
-    /// <summary>Whether a host id was last acquired under this name in order to forget its host.</summary>
+    /// <summary>True if the lease name shows that the host id was last acquired in order to forget its host.</summary>
     public static bool IsHolder(string leaseName) =>
         leaseName.StartsWith(Holder + ".", StringComparison.Ordinal) && HostIdentity.IsLeaseName(leaseName);
 
-    /// <summary>Whether a host id that is free was left by a removal that completed.</summary>
+    /// <summary>True if a free host id was released by a completed removal.</summary>
     public static bool IsErased(string leaseName, HostRecordPair records) =>
         IsHolder(leaseName) && records.Reading(0) is HostRecordReading.Absent;
 
@@ -29,7 +29,7 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
         {
             return new ForgetHostReply(host.Id, null);
         }
-        // The table of hosts is as old as the SPM's last renewal.
+        // Read the sector, because the host table is only as recent as the SPM's last renewal.
         var isReleased = await membership.Keeper!.PeekAsync(host.Id) is { Timestamp: 0 };
         RefuseUnlessGone(isReleased ? host with { View = host.View with { State = HostState.Free } } : host);
         await RefuseVolumesAsync(host);

@@ -1,15 +1,15 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>Refuses what would pull a domain from under its hosts.</summary>
+/// <summary>Refuses operations that are unsafe while other hosts use the domain.</summary>
 sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
 {
     readonly HostWatch watch = new(ground, bootClock);
     IReadOnlyList<HostHolder> dead = [];
 
-    /// <param name="wait">Hosts that do not renew are watched until they are proven dead, instead of being taken for alive.</param>
-    /// <param name="what">What is not done, e.g. "the domain is not removed".</param>
-    /// <param name="mayWait">Whoever asks can wait for that proof.</param>
-    /// <exception cref="Refusal">Somebody holds a host id.</exception>
+    /// <param name="wait">Monitor the held host ids until they are proven dead, instead of assuming that they are alive.</param>
+    /// <param name="what">The start of the error message, e.g. "the domain is not removed".</param>
+    /// <param name="mayWait">The command has a --wait option that the error message can suggest.</param>
+    /// <exception cref="Refusal">A host id is in use.</exception>
     public async Task RefuseWhenUsedAsync(string what, bool wait, CancellationToken stop, bool mayWait = true)
     {
         var held = await watch.HeldAsync();
@@ -39,9 +39,11 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
         await (wait ? RefuseNewcomersAsync(what, own: 0) : Task.CompletedTask);
     }
 
-    /// <summary>Looked at again, by one who holds a host id and the SPM lease by now: those who were proven dead stand there as before.</summary>
-    /// <param name="own">The asker's own host id.</param>
-    /// <exception cref="Refusal">Somebody came meanwhile.</exception>
+    /// <summary>
+    /// Checks again after the caller has acquired a host id and the SPM lease. Dead hosts with unchanged sectors are ignored.
+    /// </summary>
+    /// <param name="own">The caller's host id.</param>
+    /// <exception cref="Refusal">A host has joined in the meantime.</exception>
     public async Task RefuseNewcomersAsync(string what, int own)
     {
         if ((await watch.HeldAsync()).FirstOrDefault(now => now.HostId != own && !dead.Any(known => known.IsSameLife(now))) is { } newcomer)

@@ -2,12 +2,12 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>Who holds host ids of a ground, and whether they live, for one who holds none: read only.</summary>
+/// <summary>Determines which host ids are held and whether their holders are alive. It only reads, and needs no host id.</summary>
 sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
 {
     static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
 
-    /// <summary>Every host id that is held, ascending; those whose sector cannot be believed are among them.</summary>
+    /// <summary>Returns the host ids that are held or damaged, in ascending order.</summary>
     public Task<IReadOnlyList<HostHolder>> HeldAsync() => HeldAsync(ground);
 
     public static async Task<IReadOnlyList<HostHolder>> HeldAsync(IHostIds ground)
@@ -27,15 +27,19 @@ sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
         return held;
     }
 
-    /// <summary>Watches until each of these is proven dead: unchanged for 8 T + W, by the largest T and W that anybody states (R19).</summary>
-    /// <returns>One that lives or cannot be judged; null when all of them are dead or gave their host id back.</returns>
+    /// <summary>
+    /// Polls until each holder is proven dead: unchanged for 8 T + W, with the larger of its own and the pool's timeouts (R19).
+    /// </summary>
+    /// <returns>
+    /// A holder that is alive or unreadable; null if each is dead, has released its host id, or was replaced by a new generation.
+    /// </returns>
     public async Task<HostHolder?> FindLivingAsync(IReadOnlyList<HostHolder> held, CancellationToken stop)
     {
         if (held.FirstOrDefault(holder => !holder.IsBelieved) is { } unknown)
         {
             return unknown;
         }
-        // R19: where nobody keeps records, every host counts with 60 s of watchdog time at least.
+        // R19: without host records, assume a watchdog timeout of at least 60 s.
         var records = ground is IControlArea pool ? await new HostRecordStore(pool).ReadAllAsync() : null;
         TimeSpan? Watchdog(HostHolder holder) => records?[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable { Record: var record }
             ? TimeSpan.FromSeconds(record.WatchdogTimeoutSeconds) : null;
@@ -49,7 +53,7 @@ sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
             {
                 if (!now.TryGetValue(id, out var holder) || holder is { IsBelieved: true } && holder.Lease!.OwnerGeneration != seen.Lease!.OwnerGeneration)
                 {
-                    watching.Remove(id); // that life gave its host id back; a new one is not what was asked about
+                    watching.Remove(id); // That generation has ended. A new generation is not monitored.
                 }
                 else if (!holder.IsBelieved || holder.Lease!.Timestamp != seen.Lease!.Timestamp)
                 {

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>Where hosts show that they live: of a pool of ours, or of a domain that only oVirt leads.</summary>
+/// <summary>The host id leases of an ovirt-spm pool or of an unadopted oVirt domain.</summary>
 interface IHostIds
 {
-    /// <summary>What the user called the domain.</summary>
+    /// <summary>The domain's location, as the user specified it.</summary>
     string Path { get; }
 
     /// <summary>The lockspace: one sector for each host id.</summary>

@@ -3,15 +3,15 @@ using System.Globalization;
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>One host id as the lockspace and the host records show it.</summary>
-/// <param name="Record">The newest one that can be believed, of whatever incarnation; null when it left none.</param>
+/// <param name="Record">The newest valid record, of any generation; null if there is none.</param>
 sealed record KnownHost(int Id, HostView View, HostRecord? Record)
 {
     public HostState State => View.State;
 
-    /// <summary>What whoever speaks of it calls it; the number of a host id that nobody ever used.</summary>
+    /// <summary>The name from the host record or the lease, or the number of a host id that was never used.</summary>
     public string Name => Record?.Name ?? (View.Name.Length > 0 ? View.Name : $"{Id}");
 
-    /// <summary>Nobody ever held this host id.</summary>
+    /// <summary>No host has ever held this host id.</summary>
     public bool IsUnused => View is { State: HostState.Free, Generation: 0 } && Record is null;
 
     public static async Task<IReadOnlyList<KnownHost>> AllAsync(Membership membership)
@@ -24,10 +24,13 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
         return hosts;
     }
 
-    /// <summary>All that somebody may mean by this; the likeliest first: a node that moved to another host id left its name behind.</summary>
+    /// <summary>
+    /// Returns the matching hosts, free ids last. A name can match several, because a node that changes its id leaves its old record
+    /// behind.
+    /// </summary>
     /// <param name="host">Host id or name.</param>
-    /// <param name="orUnused">Also a host id that nobody ever used.</param>
-    /// <exception cref="Refusal">Nobody is meant.</exception>
+    /// <param name="orUnused">Also accept a host id that was never used.</param>
+    /// <exception cref="Refusal">No host matches, or this node has not read the hosts yet.</exception>
     public static async Task<IReadOnlyList<KnownHost>> FindAsync(Membership membership, string host, bool orUnused = false)
     {
         // Until it has joined, a node has read nothing about the pool's hosts.
@@ -50,6 +53,6 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
 
     public override string ToString() => Call(Id, Name);
 
-    /// <summary>A host id by its name where one is known.</summary>
+    /// <summary>Formats a host id for messages, with its name if that is known.</summary>
     public static string Call(int hostId, string? name) => name is null ? $"host id {hostId}" : $"'{name}' (host id {hostId})";
 }

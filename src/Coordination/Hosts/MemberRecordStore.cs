@@ -1,14 +1,14 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>The member records on the LUN: each host writes its own while it holds its host id, everybody reads them.</summary>
+/// <summary>The member records on the LUN. Each host writes its own while it holds its host id, and reads all.</summary>
 sealed class MemberRecordStore(IControlArea ground)
 {
     ILeaseArea? area;
 
-    /// <summary>Read every second, and whenever somebody shows a key that nobody knows: never in the way of a renewal.</summary>
+    /// <summary>Polls and lookups of unknown keys read through a separate handle, so that they cannot delay a lease renewal.</summary>
     ILeaseArea Area => area ??= ground.Aside(SpmLayout.MemberRecords);
 
-    /// <param name="record">By its sequence number.</param>
+    /// <param name="record">Builds the record for a given sequence number.</param>
     /// <exception cref="Refusal">A value does not fit.</exception>
     public async Task PublishAsync(int host, Func<ulong, MemberRecord> record)
     {
@@ -23,8 +23,8 @@ sealed class MemberRecordStore(IControlArea ground)
         await ground.Spm.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
     }
 
-    /// <summary>Closes the key of a host that is dead: nobody believes it until that host has written another record, in its next life.</summary>
-    /// <param name="fenced">The volume <c>spm</c> as the SPM writes it.</param>
+    /// <summary>Revokes a dead host's key. No host accepts it until that host rejoins and writes a new record.</summary>
+    /// <param name="fenced">The <c>spm</c> volume, guarded by the SPM's fence.</param>
     public async Task CloseAsync(int host, ulong generation, ILeaseArea fenced)
     {
         var copies = await ReadAsync(host);
@@ -39,7 +39,7 @@ sealed class MemberRecordStore(IControlArea ground)
         await fenced.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
     }
 
-    /// <summary>R11: an operator has confirmed that the machine of this very generation is off, so no write of it is on its way.</summary>
+    /// <summary>R11: true if an operator has confirmed that this generation's machine is off, so none of its writes is in flight.</summary>
     public async Task<bool> IsConfirmedDeadAsync(HostHolder holder) => holder.IsBelieved && SpmLayout.IsHost(holder.HostId)
         && await ReadAsync(holder.HostId) is { Newest: { IsClosed: true } closed } && closed.Generation == holder.Lease!.OwnerGeneration;
 
@@ -51,7 +51,7 @@ sealed class MemberRecordStore(IControlArea ground)
         return Parse(first, second, host);
     }
 
-    /// <returns>Of host ids 1 to <paramref name="highestHost"/>: of host h at index h − 1.</returns>
+    /// <returns>The records of host ids 1 to <paramref name="highestHost"/>. Host h is at index h − 1.</returns>
     public async Task<RecordCopies<MemberRecord>[]> ReadUpToAsync(int highestHost)
     {
         var size = ground.Layout.SectorSize;

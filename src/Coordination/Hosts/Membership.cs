@@ -4,7 +4,7 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>One host id of the pool: taken, renewed, described on the LUN, given back.</summary>
+/// <summary>This process's host id: acquires and releases it, owns its renewal loop, and publishes its records on the LUN.</summary>
 sealed class Membership(
     IControlArea ground, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null,
     DeadlineEnforcer? guard = null)
@@ -22,7 +22,7 @@ sealed class Membership(
 
     public IControlArea Ground => ground;
 
-    /// <summary>What ends a term as SPM that does not end by itself.</summary>
+    /// <summary>Enforces the deadline on an SPM term that does not end by itself.</summary>
     public DeadlineEnforcer Guard { get; } = guard ?? new DeadlineEnforcer(timing.Expiry, observer);
 
     public LeaseTiming Timing => timing;
@@ -32,18 +32,18 @@ sealed class Membership(
 
     public ulong Generation => Keeper?.Generation ?? 0;
 
-    /// <summary>The SPM's lease under this host id; null before the first join. One object for the life of the process, like the keeper.</summary>
+    /// <summary>The SPM lease under this host id; null before the first join. Like the keeper, it is reused across rejoins.</summary>
     public ResourceLease? SpmLease { get; private set; }
 
     public OpenTerms Terms => field ??= new OpenTerms(this);
 
-    /// <summary>Should this host be SPM?</summary>
+    /// <summary>This host's SPM preference and maintenance state.</summary>
     public HostPreferences Wishes => wishes;
 
     public bool IsValid => Keeper is { } keeper && keeper.Deadline.Holds();
 
-    /// <summary>Takes the host id; waits as long as the protocol says.</summary>
-    /// <exception cref="Refusal">Somebody else has the host id or the name, or the sector cannot be believed.</exception>
+    /// <summary>Acquires the host id, with the waits that the lease protocol requires.</summary>
+    /// <exception cref="Refusal">The host id or the name is in use, or the sector is damaged.</exception>
     public async Task JoinAsync(CancellationToken stop)
     {
         if (!TryLockSector())
@@ -65,12 +65,12 @@ sealed class Membership(
         // Offline commands share their host ids among all machines.
         await (identity.HostId is >= OfflineHostIds.First and <= OfflineHostIds.Last ? Task.CompletedTask
             : ownership.RequireAvailableAsync(isRejoin: hasRecord));
-        // One keeper for the life of the process: it knows which writes of a former generation are still on their way (R8).
+        // R8: reuse the keeper across rejoins, because it tracks the in-flight writes of earlier generations.
         Keeper ??= new LeaseKeeper(
             ground.Ids, ground.Geometry, ground.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice, WatchdogTimeoutOf, Guard)
         {
             Objection = Guard.Objection,
-            // After a reboot the sector may be ours, or that of the machine we were copied from.
+            // R30: require the same boot. After a reboot, the sector could belong to the machine that this one was cloned from.
             IsFormerLife = generation => RecordOf(identity.HostId, generation) is { } life && (life.MachineId, life.BootId) == (identity.MachineId, identity.BootId),
         };
         isLeaving = false;
@@ -94,12 +94,12 @@ sealed class Membership(
             RememberWishes();
             await PublishAsync(wishes);
             hasRecord = true;
-            // Two nodes that join at once see each other only now: whoever publishes second finds the first.
+            // Check again: if two nodes with the same name join concurrently, the second to publish finds the first.
             await RefuseSecondNameAsync();
         }
         catch
         {
-            // Held without a record, it would look like another program's.
+            // Do not keep the host id without a valid record, or it could be mistaken for another program's.
             await LeaveServingAsync();
             throw;
         }
@@ -107,18 +107,20 @@ sealed class Membership(
 
     /// <summary>A named lease to be held under this host id, after the first join.</summary>
     /// <remarks>
-    /// One object for the life of the process, like the keeper: it knows in which version its vote has said released, and that a grant of that
-    /// version is none, since others may have read it as free.
+    /// Each lease has one object per process. It remembers the version in which its vote was marked as released, and rejects a grant of
+    /// that version, because other hosts may have seen it as free.
     /// </remarks>
     public ResourceLease LeaseAt(ILeaseArea area, long offsetBytes, string name) => leases.GetOrAdd(
         (area, offsetBytes, name), at => new(at.Area, at.OffsetBytes, ground.Geometry, ground.Lockspace, at.Name, Keeper!, bootClock, choice));
 
-    /// <summary>R8: gives the host id back once every write issued under it has returned. The volumes are closed.</summary>
+    /// <summary>
+    /// R8: releases the host id after every write issued under it has completed. The caller must have closed the volumes.
+    /// </summary>
     public async Task LeaveAsync()
     {
         if (Keeper is { } keeper)
         {
-            // Whoever is about to say something of this host has said it, or does not begin.
+            // Wait for a record write in progress, and prevent new ones.
             isLeaving = true;
             await publishing.WaitAsync();
             publishing.Release();
@@ -127,10 +129,10 @@ sealed class Membership(
         }
     }
 
-    /// <summary>Gives back a host id that was just taken and is not kept, while guests go on writing.</summary>
+    /// <summary>Releases a host id after a failed join, while guests keep writing.</summary>
     /// <remarks>
-    /// Their writes are covered by the activation map's entries, which stay (R11), not by the host id: waiting for a moment without one could
-    /// last for ever. Lease, record and metadata writes are waited for (R8), T at most; after that the host id is left to expire.
+    /// Guest writes are protected by the activation map entries, which remain (R11), and waiting for a gap in them could take forever. This
+    /// waits only for lease, record and metadata writes (R8), for at most T. After that, the host id is left to expire.
     /// </remarks>
     public async Task LeaveServingAsync()
     {
@@ -145,19 +147,19 @@ sealed class Membership(
         }
     }
 
-    /// <summary>Changes what this host wants and says so on the LUN, where it outlives this process.</summary>
+    /// <summary>Changes this host's preferences, and persists them in its host record.</summary>
     public async Task WishAsync(HostPreferences wanted)
     {
         if (!IsValid || isLeaving)
         {
-            // The record names the generation that holds the host id (R28); without one there is nothing to say.
+            // R28: a record is valid only for the generation that holds the host id.
             throw Refusal.Unavailable(
                 "this node does not currently hold its host id, so it cannot write its host record. Try again when it does.");
         }
         await PublishAsync(wanted);
     }
 
-    /// <summary>Writes this host's member record, unless the host id is about to be given back, or is not held.</summary>
+    /// <summary>Writes this host's member record, unless the host id is not held or is being released.</summary>
     /// <exception cref="Refusal">A value does not fit.</exception>
     public async Task PublishMemberAsync(Func<ulong, MemberRecord> record)
     {
@@ -177,7 +179,7 @@ sealed class Membership(
 
     async Task PublishAsync(HostPreferences wanted)
     {
-        // Two at once would write the same copy, and a torn write could then leave none.
+        // Concurrent updates would choose the same copy, and a torn write could then leave no valid one.
         await publishing.WaitAsync();
         var before = wishes;
         try
@@ -197,31 +199,36 @@ sealed class Membership(
         await RefreshRecordsAsync();
     }
 
-    /// <summary>Of every host id: one that is joining has a record before its lease can be seen.</summary>
+    /// <summary>Rereads the records of all host ids, because a new host can have a record before it appears in the host table.</summary>
     public async Task RefreshRecordsAsync() => known = await records.ReadAllAsync();
 
-    /// <summary>Of host ids that the lease table has ever seen in use: the others' records say nothing of a live host.</summary>
+    /// <summary>Rereads the records up to the highest host id known to be used. Higher ids have no live host in the table.</summary>
     /// <param name="leader">The SPM, which may have joined since the table was filled.</param>
     public async Task RefreshRecordsInUseAsync(int leader) =>
         known = await records.ReadUpToAsync(Math.Min(Math.Max(Math.Max(Keeper!.Hosts.HighestUsed, leader), identity.HostId), SpmLayout.Hosts));
 
-    /// <summary>R28: what a host says of itself, if it is the incarnation that holds the lease.</summary>
+    /// <summary>R28: returns a host's cached record if it belongs to the given generation.</summary>
     public HostRecord? RecordOf(int hostId, ulong generation) =>
         hostId >= 1 && hostId <= known.Length && known[hostId - 1].Reading(generation) is HostRecordReading.Usable usable ? usable.Record : null;
 
-    /// <summary>The newest believed record of a host id, read now: that host may have joined a moment ago. Good for a name, not for an address (R28).</summary>
+    /// <summary>
+    /// Reads a host id's newest valid record from the LUN, in case the host has just joined. The generation is not checked, so rely on its
+    /// name but not its address (R28).
+    /// </summary>
     public async Task<HostRecord?> ReadRecordAsync(int hostId) => (await records.ReadAsync(hostId)).Newest;
 
-    /// <summary>R7: every write of a former life of this node has returned.</summary>
+    /// <summary>R7: this process holds the sector lock, so all writes of the previous process have completed.</summary>
     public bool HasSector => locked;
 
-    /// <summary>R7: the lock lives in the very file description that writes the LUN; it ends when the last write has returned.</summary>
+    /// <summary>
+    /// R7: locks the sector through the open file description that writes to the LUN, so the lock lasts until the last write completes.
+    /// </summary>
     public bool TryLockSector()
     {
         return locked = locked || ground.TryLockHostId(identity.HostId);
     }
 
-    /// <summary>R7 for another host id: holds off a node of this machine that would take it; says nothing of other machines.</summary>
+    /// <summary>R7: locks another host id against nodes on this machine. It has no effect on other machines.</summary>
     /// <returns>False when a process of this machine has it.</returns>
     public bool TryLockOther(int hostId) => ground.TryLockHostId(hostId);
 
@@ -230,7 +237,7 @@ sealed class Membership(
         ground.Ids, ground.Geometry, ground.Lockspace, hostId,
         (identity with { Name = name, MachineId = RandomIdentity.Guid(choice) }).LeaseName, timing, bootClock, choice, WatchdogTimeoutOf);
 
-    /// <summary>By the records as they were last read: 'spm host forget' has made this host id available again.</summary>
+    /// <summary>True if the cached records show that 'spm host forget' has made this host id available again.</summary>
     public bool IsForgotten(HostView host) => host.State == HostState.Free && host.Id <= known.Length
         && HostRemoval.IsErased(host.Name, known[host.Id - 1]);
 
@@ -240,7 +247,7 @@ sealed class Membership(
 
     public void UnlockOther(int hostId) => ground.UnlockHostId(hostId);
 
-    /// <summary>Gives R7's lock back, for one that did not join after all.</summary>
+    /// <summary>Releases the lock of R7 when the host id is not acquired after all.</summary>
     public void UnlockSector()
     {
         if (locked)
@@ -250,22 +257,28 @@ sealed class Membership(
         }
     }
 
-    /// <summary>Processes of this machine still run that were started under a lease of this host id: they inherited a lock on its record.</summary>
-    /// <remarks>A new generation would tell everybody that what the old one held is free, while they still work under it.</remarks>
+    /// <summary>
+    /// True if processes that were started under a lease of this host id still run on this machine, as shown by their inherited lock.
+    /// </summary>
+    /// <remarks>
+    /// The id must not be reacquired then: a new generation would free the old one's leases while those processes still use them.
+    /// </remarks>
     public bool HasHeirs() => !ground.HasNoHeirs(identity.HostId);
 
     /// <inheritdoc cref="IControlArea.HeirsOf"/>
     public ByteRange HeirsRange => ground.HeirsOf(identity.HostId);
 
-    /// <summary>Somebody else's name stands in our sector, and was not given back.</summary>
+    /// <summary>True if the host id is held under another lease name.</summary>
     public async Task<bool> IsHeldByOtherAsync() =>
         await LeaseOfAsync(identity.HostId) is { Timestamp: not 0 } held && held.Resource.ToString() != identity.LeaseName;
 
-    /// <summary>R23: hosts that seem to live and have no record of ours: VDSM may be SPM here.</summary>
-    /// <remarks>A host of ours writes its record when it has joined. While it joins, or when it ended before, its name tells what it is.</remarks>
+    /// <summary>R23: the hosts that may be alive and have no ovirt-spm record. VDSM may be SPM on one of them.</summary>
+    /// <remarks>
+    /// An ovirt-spm node writes its record after joining. Until then, or if it died while joining, its lease name identifies it.
+    /// </remarks>
     public IReadOnlyList<int> Strangers()
     {
-        // Asked with every look at the lease: there is hardly ever one.
+        // Allocate lazily: this runs at every poll of the lease, and the result is almost always empty.
         List<int>? strangers = null;
         foreach (var host in Keeper!.Hosts.Snapshot())
         {
@@ -278,12 +291,14 @@ sealed class Membership(
         return strangers ?? (IReadOnlyList<int>)[];
     }
 
-    /// <summary>R23, for a verb that does not stay long enough to see who renews: host ids held without a record of ours.</summary>
+    /// <summary>
+    /// R23: the host ids that are held without an ovirt-spm record. For commands, which do not run long enough to observe renewals.
+    /// </summary>
     /// <remarks>As <see cref="Strangers"/>.</remarks>
     public async Task<IReadOnlyList<HostHolder>> StrangersOnDiskAsync()
     {
         var held = await new HostWatch(ground, bootClock).HeldAsync();
-        // After them: a host that joined again since the records were read would be a stranger for as long as nobody else has them read.
+        // Read the records after the host ids. Otherwise a host that has just rejoined would appear to have no record.
         await RefreshRecordsAsync();
         return
         [
@@ -293,10 +308,10 @@ sealed class Membership(
         ];
     }
 
-    /// <summary>R7, R8: a host id that was lost is taken again only when every write of the former life has returned.</summary>
+    /// <summary>R7, R8: a lost host id is reacquired only after every control write of the previous generation has completed.</summary>
     /// <remarks>
-    /// R7's lock is ours all the time, so it says nothing here, and the keeper knows its own writes only. A new generation tells the
-    /// others that the former life is over: they take the SPM lease at once, and a commit of that life, still in the kernel, lands on theirs.
+    /// The lock of R7 does not help, because this process holds it throughout, and the keeper tracks only its own writes. A new generation
+    /// lets other hosts acquire the SPM lease immediately, so an old commit still queued in the kernel could overwrite theirs.
     /// </remarks>
     async Task AwaitFormerWritesAsync(CancellationToken stop)
     {
@@ -314,7 +329,7 @@ sealed class Membership(
         }
     }
 
-    /// <summary>R19: the timeouts may have been changed since this process read them; hosts that count differently do not mix.</summary>
+    /// <summary>R19: refuses to join if the pool's timeouts have changed since this process read them.</summary>
     async Task RefuseOtherTimingAsync()
     {
         if (await ground.ReadTimingAsync() is { } now && now != ground.Timing)
@@ -340,11 +355,11 @@ sealed class Membership(
     async Task<bool> HoldsAsync(HostRecord record) =>
         await LeaseOfAsync(record.Host) is { Timestamp: not 0 } lease && lease.OwnerGeneration == record.Generation;
 
-    /// <summary>Nobody has renewed, given back or taken this host id since we saw it like this.</summary>
+    /// <summary>True if the host id has not been renewed, released or reacquired since it was observed.</summary>
     public async Task<bool> IsStillAsync(HostView seen) =>
         await LeaseOfAsync(seen.Id) is { } now && (now.OwnerGeneration, now.Timestamp) == (seen.Generation, seen.Timestamp);
 
-    /// <summary>What stands in a host id's sector; null when it cannot be believed.</summary>
+    /// <summary>Reads a host id's sector; returns null if it is damaged.</summary>
     async Task<LeaderRecord?> LeaseOfAsync(int hostId)
     {
         var sector = new byte[ground.SectorSize];
@@ -354,11 +369,11 @@ sealed class Membership(
 
     long SectorOffset(int hostId) => (long)(hostId - 1) * ground.SectorSize;
 
-    /// <summary>R19: from the record of the same incarnation; null makes the wait at least 60 s of watchdog time.</summary>
+    /// <summary>R19: the watchdog timeout from that generation's record. Null makes the keeper assume at least 60 s.</summary>
     TimeSpan? WatchdogTimeoutOf(int hostId, ulong generation) =>
         RecordOf(hostId, generation) is { } record ? TimeSpan.FromSeconds(record.WatchdogTimeoutSeconds) : null;
 
-    /// <summary>What this machine wanted in its last life under this host id; another machine's wishes are not ours.</summary>
+    /// <summary>Restores the preferences from this host id's last record, if this machine wrote it.</summary>
     void RememberWishes()
     {
         if (known[identity.HostId - 1].Newest is { } last && last.MachineId == identity.MachineId)

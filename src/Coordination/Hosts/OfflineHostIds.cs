@@ -1,6 +1,9 @@
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>R20: host ids that only offline verbs use, and the names they go by. Joining with them takes seconds, whatever the pool's io timeout.</summary>
+/// <summary>
+/// R20: the host ids reserved for offline commands, and their lease names. Joining with one takes seconds, regardless of the pool's I/O
+/// timeout.
+/// </summary>
 static class OfflineHostIds
 {
     public const int First = 240;
@@ -10,7 +13,9 @@ static class OfflineHostIds
 
     public static string Name(int hostId) => $"{NamePrefix}{hostId}";
 
-    /// <param name="leaseName">As it stands in the host id's sector; null when that was not read: no node has such an id, so the id decides.</param>
+    /// <param name="leaseName">
+    /// The name in the host id's sector, or null if it was not read. The id alone then decides, because nodes never use these ids.
+    /// </param>
     public static bool IsOffline(int hostId, string? leaseName) =>
         hostId is >= First and <= Last
         && (leaseName is null || leaseName.StartsWith($"{NamePrefix}{hostId}.", StringComparison.Ordinal));

@@ -25,7 +25,9 @@ sealed class OpenTerms(Membership membership)
         return (TermRecord.TryParse(sector, Ground.Superblock.Pool, out var record), record);
     }
 
-    /// <summary>R34: tells every open term that it has a successor. Must complete before the metadata is read for a takeover.</summary>
+    /// <summary>
+    /// R34: writes this epoch to the term sector, which ends any earlier open term. Must complete before a takeover reads the metadata.
+    /// </summary>
     /// <exception cref="IOException">The storage failed, or the term is over.</exception>
     public async Task AnnounceAsync(PoolFence fence)
     {
@@ -37,7 +39,10 @@ sealed class OpenTerms(Membership membership)
         }
     }
 
-    /// <summary>Agrees to be deposed. This cannot be undone: a second write could land on a successor's.</summary>
+    /// <summary>
+    /// Opens the term, so that another host may depose this SPM. This cannot be undone: a second write of the term sector could overwrite a
+    /// successor's.
+    /// </summary>
     /// <exception cref="IOException">The storage failed, or the term is over.</exception>
     public async Task OpenAsync(PoolFence fence, bool wasFalselySuspected, DateTimeOffset now)
     {
@@ -56,7 +61,7 @@ sealed class OpenTerms(Membership membership)
     public TimeSpan UntilDead(int host, TimeSpan now) =>
         membership.Timing.HostDead - (now - (membership.Keeper!.Hosts.Find(host)?.Since ?? now));
 
-    /// <summary>R36: finds a host that could become SPM without sparing a deposed one.</summary>
+    /// <summary>R36: finds a host that could become SPM without avoiding the locations that a deposed SPM may still write (R35).</summary>
     /// <param name="afresh">Reads the lockspace instead of trusting the last renewal.</param>
     /// <returns>Why no SPM may be deposed; null if one may.</returns>
     /// <exception cref="IOException">The storage failed.</exception>

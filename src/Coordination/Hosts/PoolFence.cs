@@ -2,13 +2,13 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>S1: epoch and deadline of one term as SPM, which every metadata write asks before it is issued.</summary>
+/// <summary>S1: the epoch and deadline of one SPM term. Every metadata write is checked against it before it is issued.</summary>
 /// <remarks>
-/// The deadline is read at the moment of asking, on a clock that counts suspend; closing is one-way.
-/// The margin covers the cost of getting from the question to the device.
-/// Asking and issuing are one step: when <see cref="Close"/> returns, every write that was let through has been handed to the device.
+/// Each check reads the deadline anew, on a clock that includes suspend. A closed fence never reopens. The margin covers the time between
+/// the check and the write reaching the device. Checking and issuing are atomic: when <see cref="Close"/> returns, every admitted write has
+/// been submitted to the device.
 /// </remarks>
-/// <param name="confirm">R25: what the disk says of the lease now.</param>
+/// <param name="confirm">R25: rereads the lease's owner from the storage.</param>
 public sealed class PoolFence(
     ulong epoch, Func<TimeSpan, bool> deadlineHolds, TimeSpan margin, TimeProvider clock, Func<ValueTask<ConfirmOutcome>>? confirm = null) : IWriteGuard
 {
@@ -29,13 +29,13 @@ public sealed class PoolFence(
     /// <summary>The time until the deposed SPM is proven dead, if it stays silent.</summary>
     public Func<TimeSpan> InterimLeft { get; set; } = () => TimeSpan.Zero;
 
-    /// <summary>For messages. It is rounded up, so that a message that is repeated rarely changes.</summary>
+    /// <summary>The rest of the interim, for messages. It is rounded up so that a repeated message rarely changes.</summary>
     public string InterimOutlook => $"about {Math.Max(1, Math.Ceiling(InterimLeft().TotalSeconds / 10)) * 10:0} s more if it stays silent";
 
     /// <summary>Why nothing may be written any more; null while the term lasts.</summary>
     public string? ClosedBecause => closedBecause;
 
-    // R2, R1: read the deadline itself, now; a timer that would have set a flag may not have run yet.
+    // R2, R1: check the deadline directly. A flag set by a timer could be stale, because the timer may not have fired yet.
     public bool MayWrite() => closedBecause is null && deadlineHolds(margin);
 
     public ValueTask? Issue(Func<ValueTask> write)
@@ -54,14 +54,17 @@ public sealed class PoolFence(
         }
     }
 
-    /// <summary>R25, R34: the term sector stands in for the lease, because a successor writes it before it reads the metadata.</summary>
+    /// <summary>
+    /// R25, R34: confirms ownership from the storage. An open term reads the term sector instead of the lease, because a successor writes
+    /// that sector before it reads the metadata.
+    /// </summary>
     public ValueTask<string?> ConfirmAsync() => IsOpen && closedBecause is null ? ConfirmTermAsync() : ConfirmLeaseAsync();
 
     public async ValueTask<string?> ConfirmLeaseAsync()
     {
         if (closedBecause is { } closed)
         {
-            // A commit of a former term that was stuck must not touch the lease of the next one.
+            // A stalled commit from an earlier term must not touch the next term's lease.
             return closed;
         }
         switch (confirm is null ? ConfirmOutcome.Ours : await confirm())
@@ -93,7 +96,7 @@ public sealed class PoolFence(
         }
     }
 
-    /// <summary>R34: verifies that no successor has committed, so that what this SPM remembers is current.</summary>
+    /// <summary>R34: verifies that no successor has committed, so that this SPM's cached state is current.</summary>
     /// <exception cref="Refusal">This SPM was deposed, or the term sector cannot be read.</exception>
     public async Task RequireTermAsync()
     {
@@ -103,7 +106,7 @@ public sealed class PoolFence(
         }
     }
 
-    /// <param name="namesThisTerm">Reads the term sector.</param>
+    /// <param name="namesThisTerm">Reads the term sector and returns whether it still has this epoch.</param>
     public void Open(Func<ValueTask<bool>> namesThisTerm) => isNewest = namesThisTerm;
 
     /// <summary>R37: an interim SPM changes nothing that its predecessor could still be changing.</summary>
@@ -118,7 +121,7 @@ public sealed class PoolFence(
         }
     }
 
-    /// <summary>Around one step of the pool's writer; disposed when the step is done.</summary>
+    /// <summary>Starts timing one step of the pool's writer. Dispose the result when the step completes.</summary>
     public Entry Enter()
     {
         lock (inside)
@@ -128,7 +131,7 @@ public sealed class PoolFence(
         }
     }
 
-    /// <summary>R27: how long the oldest step that is not done has taken; zero when none is under way.</summary>
+    /// <summary>R27: the age of the oldest unfinished step, or zero if there is none.</summary>
     public TimeSpan InsideFor
     {
         get

@@ -7,9 +7,11 @@ static class ReleaseGate
 
     static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Stopped hosts count, too: they may come back.</summary>
-    /// <param name="what">What is not done, such as "the rules were not changed".</param>
-    /// <param name="clock">For a short wait: a node writes its member record a moment after it has joined.</param>
+    /// <summary>Requires every host's support, including that of stopped hosts, which may come back.</summary>
+    /// <param name="what">The start of the error message, such as "the rules were not changed".</param>
+    /// <param name="clock">
+    /// If given, waits briefly for joining nodes, which write their member record a moment after they have joined.
+    /// </param>
     /// <exception cref="Refusal">A host has not announced that it supports the change.</exception>
     public static async Task RequireAsync(IControlArea area, string what, TimeProvider? clock = null)
     {
@@ -31,7 +33,7 @@ static class ReleaseGate
         hosts.Count > 0 && await HostWatch.HeldAsync(area) is var held
         && hosts.TrueForAll(one => one.Member is null && held.Any(holder => holder.HostId == one.Host.Host));
 
-    /// <returns>Each with its member record of the same generation, if it has one.</returns>
+    /// <returns>The hosts that have not announced support, each with its current member record if it has one.</returns>
     static async Task<List<(HostRecord Host, MemberRecord? Member)>> UnannouncedAsync(IControlArea area)
     {
         var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);

@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;
 
-/// <summary>The host ids and the SPM lease as they are on disk. Reads only.</summary>
+/// <summary>Reads the host id leases and the SPM lease from the storage.</summary>
 static class HeldLeases
 {
     public static async Task<HeldLeasesReply> ReadAsync(IControlArea ground)

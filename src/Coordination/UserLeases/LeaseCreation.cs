@@ -2,23 +2,23 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;
 
-/// <summary>Makes named leases, and the index anew: the SPM's work, under its fence, one at a time.</summary>
+/// <summary>Creates named leases and rebuilds their index. Runs on the SPM, under its fence, one change at a time.</summary>
 /// <remarks>
-/// As oVirt does it: the record says "updating", the lease is written, the record says done. A crash in between leaves a lease that nobody
-/// finds; the rebuild believes the leases, not the records.
+/// As in oVirt, the index record is marked as updating, the lease is written, and the mark is cleared. A crash in between leaves a lease
+/// that cannot be looked up until the index is rebuilt from the leases themselves.
 /// </remarks>
 sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wallClock)
 {
     readonly FencedArea area = new(ground.ExternalLeases, fence);
 
-    /// <summary>A record shares its sector with others: two changes at once would undo one of them.</summary>
+    /// <summary>Serializes changes: records share sectors, so concurrent writes could lose an update.</summary>
     readonly SemaphoreSlim one = new(1);
 
-    /// <summary>By which request each lease of this term was made.</summary>
+    /// <summary>The request id that created each lease in this term, by lease name.</summary>
     readonly Dictionary<string, string> made = [];
 
-    /// <param name="request">R24: asked again with the same one, the lease that it made is the answer.</param>
-    /// <exception cref="Refusal">The name is taken or cannot name a lease, there is no room, or the index cannot be believed.</exception>
+    /// <param name="request">R24: the request id. A repeated request returns the lease that it created.</param>
+    /// <exception cref="Refusal">The name is taken or invalid, there is no free slot, or the index is unusable.</exception>
     public async Task<LeaseReply> CreateAsync(string name, string? request = null)
     {
         UserLeaseName.Checked(name);
@@ -37,8 +37,8 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         });
     }
 
-    /// <summary>Frees a record whose lease is not there.</summary>
-    /// <returns>False when the record, or what lies there, is another by now.</returns>
+    /// <summary>Frees an index record whose lease does not exist.</summary>
+    /// <returns>False if the record has changed, or a lease now exists at its offset.</returns>
     public Task<bool> FreeRecordAsync(int number, string name) => AloneAsync(async () =>
     {
         var index = await new LeaseDirectory(ground).IndexAsync();
@@ -51,8 +51,10 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         return true;
     });
 
-    /// <summary>The index from the leases that are there.</summary>
-    /// <exception cref="Refusal">A lease cannot be believed and no record names it: its place would be given to another.</exception>
+    /// <summary>Rebuilds the index from the existing leases.</summary>
+    /// <exception cref="Refusal">
+    /// Two leases have the same name, or a damaged lease has no index record, so that its area would be reallocated.
+    /// </exception>
     public Task<RebuildLeasesReply> RebuildAsync() => AloneAsync(IndexAnewAsync);
 
     async Task<T> AloneAsync<T>(Func<Task<T>> change)
@@ -61,7 +63,7 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         try
         {
             var result = await change();
-            // R1: the last write was issued in time; whether it also landed before another SPM's is known only if the term still lasts.
+            // R1: the last write was issued in time, but it is known to precede a successor's writes only if the term has not ended.
             return fence.MayWrite() ? result : throw Refusal.Unknown(
                 "this host stopped being SPM while it was updating the lease index. Check the result with 'spm lease list'; " +
                 "it is safe to retry.");
@@ -77,7 +79,7 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         var index = await LeaseIndexStore.ReadAsync(ground);
         if (index.Error == XleasesError.Empty)
         {
-            // A domain that was made before leases had names; nothing there could be lost.
+            // The domain was created without an index, so building one loses nothing.
             await IndexAnewAsync();
         }
         index = await new LeaseDirectory(ground).IndexAsync();

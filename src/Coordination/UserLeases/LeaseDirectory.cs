@@ -2,14 +2,14 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;
 
-/// <summary>The leases that users named, found by oVirt's index in the volume <c>xleases</c>. Reads only.</summary>
+/// <summary>Read-only access to the named leases, through oVirt's index in the <c>xleases</c> volume.</summary>
 sealed class LeaseDirectory(IControlArea ground)
 {
-    /// <summary>Where a lease lies in the volume <c>xleases</c>.</summary>
-    /// <exception cref="Refusal">No such lease, or an index that cannot be believed.</exception>
+    /// <summary>Returns a lease's byte offset in the <c>xleases</c> volume.</summary>
+    /// <exception cref="Refusal">The lease does not exist, or the index is unusable.</exception>
     public async Task<long> FindAsync(string name) => XleasesLayout.LeaseOffsetBytes(Find(await IndexAsync(), name));
 
-    /// <exception cref="Refusal">The index cannot be believed.</exception>
+    /// <exception cref="Refusal">The index is unusable.</exception>
     public async Task<XleasesIndex> IndexAsync()
     {
         var index = await LeaseIndexStore.ReadAsync(ground);

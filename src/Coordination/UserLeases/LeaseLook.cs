@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;
 
-/// <summary>A lease's leader, as far as garbage goes.</summary>
+/// <summary>The state of a lease's leader record, for garbage collection.</summary>
 enum LeaseFact
 {
     None,
@@ -11,7 +11,7 @@ enum LeaseFact
     Damaged,
 }
 
-/// <summary>What lies where a lease may be.</summary>
+/// <summary>Checks whether a lease exists at an offset, and in which state.</summary>
 static class LeaseLook
 {
     public static async Task<(LeaseFact Fact, string Name)> AtAsync(IControlArea ground, ILeaseArea area, long offsetBytes)
@@ -26,7 +26,7 @@ static class LeaseLook
             _ => (LeaseFact.Damaged, ""),
         };
 
-        // Of another domain: what lay here before this one was made.
+        // A lease of another lockspace is left over from an earlier domain on this storage.
         LeaseFact Of(LeaseFact fact) => leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace)) ? fact : LeaseFact.None;
     }
 }
