@@ -2,10 +2,10 @@ using System.CommandLine;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>Options that mean the same on every verb.</summary>
+/// <summary>Options shared by many commands.</summary>
 static class CommonOptions
 {
-    /// <summary>What may stand for a domain: it says of which kind it is.</summary>
+    /// <summary>Help text for a domain's address, whose form determines the storage kind.</summary>
     public const string Place = "its LUN (a block device, a file used as one, or wwid:NAME), its directory, or vg:NAME";
 
     public static Option<string> Lun() => new("--lun", "--domain")
@@ -49,7 +49,7 @@ static class CommonOptions
         Description = "if a host in the domain appears dead, wait until it is proven dead",
     };
 
-    /// <summary>The node to ask: what --url says, or SPM_URL, or the one of this host.</summary>
+    /// <summary>The node to contact: --url, then SPM_URL, then this host's node.</summary>
     public static string UrlOf(ParseResult parsed, Option<string> url)
     {
         if ((parsed.GetValue(url) ?? Environment.GetEnvironmentVariable("SPM_URL")) is { Length: > 0 } given)
@@ -62,10 +62,10 @@ static class CommonOptions
         return local;
     }
 
-    /// <summary>Where a verb works: on the domain itself where --domain names one, else through a node.</summary>
+    /// <summary>A command's target: the storage itself if --domain is given, otherwise a node.</summary>
     public static (string? Lun, string? Url) Target(ParseResult parsed, Option<string> lun, Option<string> url) =>
         parsed.GetValue(lun) is { } path ? (path, null) : (null, UrlOf(parsed, url));
 
-    /// <param name="limit">The longest that an answer may take.</param>
+    /// <param name="limit">The request timeout.</param>
     public static NodeClient NodeAt(ParseResult parsed, Option<string> url, TimeSpan? limit = null) => TokenClient.OfUser(UrlOf(parsed, url), limit);
 }

@@ -2,7 +2,7 @@ using OvirtSpm.Api.Client;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>Names an SPM that is too old for a request.</summary>
+/// <summary>Reports that the SPM's release is too old for a request.</summary>
 static class EarlierSpm
 {
     /// <summary>Sends a request that earlier releases do not know.</summary>
@@ -20,7 +20,9 @@ static class EarlierSpm
         }
     }
 
-    /// <summary>For a command whose first step an earlier release would carry out, but not its second.</summary>
+    /// <summary>
+    /// Fails if the SPM runs an earlier release. Used by commands of which such a release would perform only the first step.
+    /// </summary>
     public static async Task RefuseAsync(NodeClient node, string lacks)
     {
         if (await FindAsync(node) is not null)

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>The pool's history as tables show it.</summary>
+/// <summary>Formats the event log as table rows.</summary>
 static class EventRows
 {
     public static readonly string[] Columns = ["TIME (UTC)", "HOST", "KIND", "EVENT"];
 
-    /// <summary>In the order in which it happened; what other hosts tell is recorded a little later.</summary>
+    /// <summary>Sorts by event time rather than log order, because events from other hosts are recorded slightly later.</summary>
     public static IEnumerable<string[]> Of(IEnumerable<PoolEvent> events) => events.OrderBy(one => one.Time).Select(Of);
 
     public static string[] Of(PoolEvent one) =>

@@ -1,12 +1,14 @@
 namespace OvirtSpm.Terminal;
 
-/// <summary>How a verb that did not work ends: a sentence for people, with --json an object for programs behind it, and the exit code.</summary>
+/// <summary>Reports a failed command: an error message, followed by a JSON object with --json, and an exit code.</summary>
 static class Failures
 {
-    /// <summary>Codes of what is no refusal, beside those of <see cref="RefusalCode"/>.</summary>
+    /// <summary>Error codes, in addition to <see cref="RefusalCode"/>, for failures that are not refusals.</summary>
     public const string Stopped = "Stopped", Defect = "Defect";
 
-    /// <summary>Below those that <c>lease hold</c> gives its own meaning; 1 and 2 are taken.</summary>
+    /// <summary>
+    /// The exit codes for SPM_EXIT_CODES=detailed. They avoid 1 and 2, and stay below those that <c>lease hold</c> reserves.
+    /// </summary>
     static readonly Dictionary<string, int> detailed = new()
     {
         [nameof(RefusalCode.NotFound)] = 10, [nameof(RefusalCode.Conflict)] = 11, [nameof(RefusalCode.NoSpace)] = 12, [nameof(RefusalCode.Unavailable)] = 13,
@@ -14,10 +16,10 @@ static class Failures
         [Stopped] = 18, [Defect] = 19, [nameof(RefusalCode.Denied)] = 20, [nameof(RefusalCode.Unsupported)] = 21,
     };
 
-    /// <summary>Follows the tasks of one command: several may run in one process.</summary>
+    /// <summary>Per-command state, because several commands may run in one process.</summary>
     static readonly AsyncLocal<Mode?> current = new();
 
-    /// <summary>Runs a verb; a refusal becomes one clear line and exit code 1.</summary>
+    /// <summary>Runs a command, and converts an exception to an error message and an exit code.</summary>
     public static async Task<int> GuardAsync(Func<Task<int>> verb)
     {
         try
@@ -39,7 +41,7 @@ static class Failures
         }
         catch (Exception broken) when (Environment.GetEnvironmentVariable("SPM_TRACE") is null)
         {
-            // A broken invariant ends the verb here and now; a person gets a sentence, a developer the trace when asked for.
+            // An unexpected exception is a bug and aborts the command. The stack trace is printed only if SPM_TRACE is set.
             return Tell(
                 $"internal error (a bug in this program): {broken.GetType().Name}: {broken.Message} Nothing more will be written. "
                 + "Run the command again with SPM_TRACE=1 and report the output.",
@@ -50,10 +52,10 @@ static class Failures
     /// <summary>Starts a command.</summary>
     public static void Begin(bool json) => current.Value = new Mode(json);
 
-    /// <summary>What is said, too, if this node does not answer.</summary>
+    /// <summary>Sets advice to append to the error if this node does not respond.</summary>
     public static void AdviseWhenSilent(string node, string advice) => current.Value?.WhenSilent = (node, advice);
 
-    /// <summary>What is said, too, if the verb ends in a conflict.</summary>
+    /// <summary>Sets advice to append to the error if the command fails with a conflict.</summary>
     public static void AdviseOnConflict(string advice) => current.Value?.OnConflict = advice;
 
     /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
@@ -71,7 +73,7 @@ static class Failures
         {
             message = $"{message} {advice}";
         }
-        // With --json, too: programs were written that look for the sentence.
+        // Print the message with --json, too: existing scripts search for it.
         Console.Error.WriteLine($"spm: {PlainText.Indented(message)}");
         if (mode.Json)
         {
@@ -80,7 +82,7 @@ static class Failures
         return ExitCode(code, Environment.GetEnvironmentVariable("SPM_EXIT_CODES"));
     }
 
-    /// <param name="wish">Scripts of every release may compare with 1, so others are only given to those that ask for them.</param>
+    /// <param name="wish">The value of SPM_EXIT_CODES. Detailed codes are opt-in, because existing scripts may compare with 1.</param>
     internal static int ExitCode(string code, string? wish) =>
         code == nameof(RefusalCode.Invalid) ? 2 : wish == "detailed" ? detailed[code] : 1;
 

@@ -2,13 +2,16 @@ using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>Where the node of this host answers.</summary>
+/// <summary>Finds the address of this host's node.</summary>
 static class LocalNode
 {
     const string Usual = "http://127.0.0.1:7400";
 
     /// <param name="state">The directory in which a running node keeps its address.</param>
-    /// <returns>Its own socket where this user may use it. Else what it wrote: a node that others reach does not listen on loopback, too.</returns>
+    /// <returns>
+    /// The node's Unix socket if this user can connect to it. Otherwise its saved URL, because a node with a network address does not also
+    /// listen on loopback.
+    /// </returns>
     public static string Url(string state = NodeOptions.DefaultState)
     {
         if (SocketPlace.OfApi(state) is var socket && LocalSocket.Answers(socket))

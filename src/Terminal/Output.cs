@@ -2,10 +2,10 @@ using System.Text.Json;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>What verbs print: JSON for programs, tables for people. stdout carries nothing else.</summary>
+/// <summary>Prints command results as JSON or tables. Nothing else goes to stdout.</summary>
 static class Output
 {
-    /// <param name="to">stdout unless given.</param>
+    /// <param name="to">Defaults to stdout.</param>
     public static void WriteJson<T>(T value, TextWriter? to = null)
     {
         if (to is null && CollectedOutput.Current is { } collected)

@@ -3,7 +3,7 @@ using Spectre.Console;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>stdout and stderr that let no control character through, whoever wrote the text.</summary>
+/// <summary>Filters control characters out of stdout and stderr, whatever the source of the text.</summary>
 static class PlainConsole
 {
     static readonly TextWriter output = Console.Out, error = Console.Error;
@@ -11,17 +11,17 @@ static class PlainConsole
     public static void Use()
     {
         Console.SetOut(new Writer(output, mayFail: false));
-        // A log on a full disk, or on a terminal that was closed, is no reason to end a node.
+        // A node must not exit because its log is on a full disk or a closed terminal.
         Console.SetError(new Writer(error, mayFail: true));
     }
 
-    /// <summary>For bars and live tables, which move the cursor themselves.</summary>
+    /// <summary>An unfiltered console for progress bars and live tables, which move the cursor.</summary>
     public static IAnsiConsole Terminal(bool onError) => AnsiConsole.Create(new AnsiConsoleSettings
     {
         Out = onError ? new Screen(error, !Console.IsErrorRedirected) : new Screen(output, !Console.IsOutputRedirected),
     });
 
-    /// <param name="mayFail">What cannot be written is lost, and nobody is told.</param>
+    /// <param name="mayFail">Ignore write errors and discard the text.</param>
     sealed class Writer(TextWriter inner, bool mayFail) : TextWriter
     {
         public override Encoding Encoding => inner.Encoding;

@@ -3,17 +3,17 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>Sizes as people type them.</summary>
+/// <summary>Parses sizes on the command line.</summary>
 static class Sizes
 {
-    /// <summary>No disk, extent or reserve is meant to be smaller.</summary>
+    /// <summary>A smaller size without a unit is probably a mistake, and causes a warning.</summary>
     const long SmallestMeant = 1 << 20;
 
     public static long Parse(string text) => text.TrimStart().StartsWith('+')
         ? throw Refusal.Invalid($"'{text}' is an increment; an absolute size is expected here, for example 8G.")
         : Read(text);
 
-    /// <summary>A new size, or with '+' how much is added, as lvextend and qemu-img take it.</summary>
+    /// <summary>Parses an absolute size or, with a leading '+', an increment, as lvextend and qemu-img do.</summary>
     public static SizeChange ParseChange(string text) => new(Read(text), IsMore: text.TrimStart().StartsWith('+'));
 
     static long Read(string text)
@@ -31,9 +31,9 @@ static class Sizes
     }
 }
 
-/// <param name="IsMore">Added to what is there.</param>
+/// <param name="IsMore">Whether the value is an increment rather than an absolute size.</param>
 readonly record struct SizeChange(long Bytes, bool IsMore)
 {
-    /// <param name="present">What it is added to.</param>
+    /// <param name="present">The current size in bytes.</param>
     public long From(long present) => IsMore ? present + Bytes : Bytes;
 }

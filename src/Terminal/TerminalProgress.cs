@@ -2,7 +2,7 @@ using Spectre.Console;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>A bar on stderr while something long runs: for a person at a terminal, and nothing otherwise.</summary>
+/// <summary>Shows a progress bar during a long operation if stderr is a terminal.</summary>
 static class TerminalProgress
 {
     static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
@@ -15,7 +15,7 @@ static class TerminalProgress
         }
         var console = PlainConsole.Terminal(onError: true);
         var share = new Share(why => console.MarkupLineInterpolated($"spm: {PlainText.Line(why)}"));
-        // Gone when it ended: what came of it is said in words.
+        // Clear the bar at the end; the command prints the result.
         return await console.Progress().AutoClear(true).Columns(new TaskDescriptionColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
             .StartAsync(async bars =>
             {

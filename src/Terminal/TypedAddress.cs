@@ -2,11 +2,11 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>Where a node is, as people type it: <c>http://host1:7400</c>, <c>host1:7400</c>, <c>host1</c>.</summary>
+/// <summary>Parses a node address: <c>http://host1:7400</c>, <c>host1:7400</c> or <c>host1</c>.</summary>
 static class TypedAddress
 {
-    /// <returns>With scheme and port.</returns>
-    /// <exception cref="Refusal">It is no such address.</exception>
+    /// <returns>A URL. An address without a scheme gets http and, unless it has a port, the default port.</returns>
+    /// <exception cref="Refusal">The address is invalid.</exception>
     public static string Parse(string typed)
     {
         if (typed.StartsWith(LocalSocket.AddressOf("/"), StringComparison.Ordinal))
@@ -23,6 +23,6 @@ static class TypedAddress
             : DomainPath.NodeOf(new UriBuilder(address) { Port = HasPort(typed) ? address.Port : NodeAddress.UsualPort }.Uri);
     }
 
-    /// <summary>Port 80 is a port, too, when somebody types it.</summary>
+    /// <summary>Checks the text itself, because a parsed URI does not distinguish an explicit port 80 from none.</summary>
     static bool HasPort(string typed) => typed.Split('/')[0] is var authority && authority.LastIndexOf(':') > authority.LastIndexOf(']');
 }

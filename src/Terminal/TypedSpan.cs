@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace OvirtSpm.Terminal;
 
-/// <summary>A length of time as people type it: <c>30m</c> (minutes), <c>2h</c>, <c>3d</c>, <c>2w</c>.</summary>
+/// <summary>Parses a duration: <c>30m</c> (minutes), <c>2h</c>, <c>3d</c>, <c>2w</c>.</summary>
 static class TypedSpan
 {
     /// <summary>A thousand years.</summary>
     const double MostSeconds = 3.2e10;
 
-    /// <returns>Null for what is none.</returns>
+    /// <returns>Null if the text is not a valid duration.</returns>
     public static TimeSpan? Parse(string given)
     {
         var unit = given is [.., var last] ? last switch { 's' => 1, 'm' => 60, 'h' => 3600, 'd' => 86_400, 'w' => 604_800, _ => 0 } : 0;

@@ -1,13 +1,15 @@
 namespace OvirtSpm.Terminal;
 
-/// <summary>Beginnings of uuids for tables: every command takes them in place of the uuid.</summary>
+/// <summary>Abbreviates UUIDs for tables. Every command accepts a unique prefix in place of a UUID.</summary>
 static class VolumeIds
 {
-    /// <summary>Where the table has every volume of the pool, and where it has some.</summary>
+    /// <summary>The minimum prefix length for a table that lists all volumes of the pool, and for one that lists only some.</summary>
     public const int AmongAll = 8, AmongSome = 13;
 
-    /// <param name="least">Characters that are always shown.</param>
-    /// <returns>Gives each of them the beginning that only it has. What is no uuid stays whole.</returns>
+    /// <param name="least">The minimum prefix length.</param>
+    /// <returns>
+    /// A function that shortens each UUID to a prefix that is unique among the volumes, and leaves other names unchanged.
+    /// </returns>
     public static Func<string, string> Shorten(IEnumerable<string> volumes, int least)
     {
         var uuids = volumes.Where(IsUuid).Distinct().ToList();
