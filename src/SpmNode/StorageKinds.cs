@@ -6,10 +6,14 @@ using OvirtSpm.Storage.LvmThin;
 
 namespace OvirtSpm.SpmNode;
 
-/// <summary>The kinds of storage. Apart from the demo and the benchmarks, only this list names one.</summary>
+/// <summary>
+/// The registry of storage kinds. Outside their own projects, only this class, the demo and the benchmarks refer to their types.
+/// </summary>
 static class StorageKinds
 {
-    /// <summary>The first is the default. An address is offered to the last one first: the earlier kinds accept more.</summary>
+    /// <summary>
+    /// The first kind is the default. Addresses are matched in reverse order, because the earlier kinds accept more of them.
+    /// </summary>
     public static readonly IReadOnlyList<IStorageKind> All = [new BlockKind(), new DirectoryKind(), new BtrfsKind(), new LvmThinKind()];
 
     /// <exception cref="Refusal">A directory without a domain, or with several.</exception>
@@ -26,17 +30,17 @@ static class StorageKinds
     public static SharedPlace Shared(string given, int? sectorSize) => Find(given, sectorSize) as SharedPlace
         ?? throw Refusal.Unsupported($"{given} is on local storage, and this command needs a shared domain.");
 
-    /// <summary>For what only a local domain can do without a node.</summary>
-    /// <param name="why">Continues "a shared domain, which", and says what to do instead.</param>
+    /// <summary>For commands that work without a node only on local storage.</summary>
+    /// <param name="why">Completes the error message "… is a shared domain, which", and suggests an alternative.</param>
     public static DomainPlace Local(string given, string why) =>
         Find(given) is not SharedPlace and var local ? local : throw Refusal.Unsupported($"{given} is a shared domain, which {why}.");
 
     /// <summary>A command that one of the kinds provides.</summary>
     public static Command Command(string name) => All.Select(kind => kind.CreateCommand(name)).First(command => command is not null)!;
 
-    /// <param name="target">As <see cref="CommonOptions.Target"/> found it.</param>
-    /// <param name="wait">Of a request that changes the pool; null for one that only reads.</param>
-    /// <param name="devices">Where else than at their paths the domain's other LUNs are.</param>
+    /// <param name="target">The result of <see cref="CommonOptions.Target"/>.</param>
+    /// <param name="wait">The --wait option of a command that changes the pool; null for a read-only command.</param>
+    /// <param name="devices">Additional locations to search for the domain's other LUNs.</param>
     public static IStoragePool OpenPool(
         ParseResult parsed, (string? Lun, string? Url) target, Option<int?> sectorSize, Option<bool>? wait = null,
         IReadOnlyList<string>? devices = null)

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm access …</c>: people and programs on other machines.</summary>
+/// <summary><c>spm access …</c>: access tokens for remote clients.</summary>
 static class AccessVerbs
 {
     static readonly Option<string> lun = CommonOptions.Lun();
@@ -112,7 +112,7 @@ static class AccessVerbs
         return command;
     }
 
-    /// <summary>What is near needs the hour, too.</summary>
+    /// <summary>Formats a date, with the time of day if it is within two days of now.</summary>
     static string Day(DateTimeOffset time) => (time - DateTimeOffset.UtcNow).Duration() < TimeSpan.FromDays(2) ? $"{time.UtcDateTime:yyyy-MM-dd HH:mm} UTC" : $"{time.UtcDateTime:yyyy-MM-dd}";
 }
 

@@ -3,7 +3,7 @@ using OvirtSpm.DataPath.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume activate</c> and <c>deactivate</c>: asked of the node on the guest's host.</summary>
+/// <summary><c>spm volume activate</c> and <c>deactivate</c>, which are sent to the node on the guest's host.</summary>
 static class ActivationVerbs
 {
     const string NeedsNode = "needs a node on each host that uses a volume: start one with 'spm node', and omit --domain";
@@ -118,7 +118,7 @@ static class ActivationVerbs
     public static string Printed(ActivateVolumeReply active, string? form) => form switch
     {
         "path" => active.Socket,
-        // A tree is no disk, whatever is printed by default.
+        // A file tree has no QEMU options, so the default format prints its LXC lines.
         "lxc" or "qemu" when active.Lxc is { } lines => lines,
         "lxc" => throw Refusal.Conflict($"volume {active.Volume} is a disk, but a container needs a file tree: 'spm template add --format "
             + "tree' creates one from an archive."),
@@ -155,7 +155,10 @@ static class ActivationVerbs
         return command;
     }
 
-    /// <summary>What an older node says opens the volume, and a guest that is given only that overwrites its image.</summary>
+    /// <summary>
+    /// Requires the disk definition. An older node reports only how to open the volume itself, and a guest given that would overwrite the
+    /// image format.
+    /// </summary>
     static DiskReply DiskOf(ActivateVolumeReply active) => active.Disk
         ?? throw (active.Lxc is not null ? Refusal.Conflict(
             $"volume {active.Volume} is a file tree for a container, not a disk: use --print lxc or path.") : Refusal.Unavailable(

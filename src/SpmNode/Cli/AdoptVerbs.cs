@@ -3,7 +3,7 @@ using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm domain adopt</c> and <c>release</c>: a domain that oVirt wrote is led from here, and given back.</summary>
+/// <summary><c>spm domain adopt</c> and <c>release</c>: take over a domain from oVirt, and return it.</summary>
 static class AdoptVerbs
 {
     static readonly Option<string> lun = new("--lun", "--domain") { Description = "the domain: " + CommonOptions.Place, Required = true };

@@ -4,8 +4,8 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume backup --auto</c>: one guest after another; a failure does not stop the rest.</summary>
-/// <param name="keep">Null: nothing is pruned.</param>
+/// <summary><c>spm volume backup --auto</c>: backs up one guest after another, and continues after a failure.</summary>
+/// <param name="keep">The number of backups to keep per disk, or null to disable pruning.</param>
 sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, bool asJson)
 {
     readonly List<BackupReply> written = [];
@@ -33,7 +33,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         // Starts the clock for new disks, so that one whose backup never succeeds raises the alert too.
         await ReportAsync(node, groups.SelectMany(group => group), new(null, Succeeded: false));
         await ReportSkippedAsync(node, selection.Skipped);
-        // All disks first: the surplus of the last one may be the space that the first one needs.
+        // Prune all disks first: the first disk's backup may need the space that pruning the last one frees.
         foreach (var disks in keep is null ? [] : groups)
         {
             await WithLocksAsync(disks, () => PruneAsync(disks, reportsDamage: false, stop), stop);
@@ -81,7 +81,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
             Say($"skipped ({same.Key}): {string.Join(", ", same.Select(top => top.Alias ?? top.Volume))}");
             await (same.Key == SkippedDisk.Excluded ? ReportAsync(node, same, new(null, false, Excluded: true)) : Task.CompletedTask);
         }
-        // Their own host may be down, and its metric with it.
+        // Report overdue disks from here, because their own host, which exports their metric, may be down.
         foreach (var (top, _, since) in skipped.Where(one => one.OverdueSince is not null))
         {
             await Console.Error.WriteLineAsync(PlainText.Line(

@@ -5,13 +5,17 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary>The directory given to <c>--to</c>: its identity and its locks.</summary>
 static class BackupDirectory
 {
-    /// <summary>The marker is an empty file with a random name: a full file system still takes it, and two hosts cannot collide.</summary>
+    /// <summary>The marker is an empty file with a random name, so it fits on a full file system and two hosts cannot collide.</summary>
     const string MarkerPrefix = ".spm-backups-";
 
     const int WouldBlock = 11;
 
-    /// <summary>Creates the directory, unless the path has led to another one before or lies on a share that is not mounted.</summary>
-    /// <param name="marks">False for manual backups, whose directory users may move away and reuse.</param>
+    /// <summary>
+    /// Creates the directory. Fails if its share is not mounted, or if it is not the directory that earlier backups found at this path.
+    /// </summary>
+    /// <param name="marks">
+    /// Whether to create a marker. False for manual backups, where users may move the directory away and reuse its path.
+    /// </param>
     /// <param name="isNew">The user has confirmed the directory.</param>
     public static async Task PrepareAsync(NodeClient node, string directory, bool marks, bool isNew)
     {

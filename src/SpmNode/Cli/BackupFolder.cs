@@ -3,17 +3,20 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <param name="ReadBytes">Of the disk.</param>
+/// <param name="ReadBytes">The bytes read from the disk.</param>
 /// <param name="Reason">Why an automatic backup is full or incremental.</param>
 sealed record BackupReply(
     string Volume, string? Alias, string Checkpoint, string? Since, string File, long SizeBytes, long ReadBytes, string? Reason);
 
-/// <summary>The directory of one checkpoint. Its files get their names when the node has confirmed that they hold one moment.</summary>
+/// <summary>
+/// The directory of one checkpoint. Its files get their final names only after the node has confirmed that the backup is point-in-time
+/// consistent.
+/// </summary>
 /// <param name="plans">By volume; null for a manual backup.</param>
 sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<string, BackupPlan>? plans = null, string? host = null)
     : IDisposable
 {
-    /// <summary>So long a backup outlives a command that was killed.</summary>
+    /// <summary>How long the node keeps a backup open after this command was killed.</summary>
     const int IdleSeconds = 30;
 
     const int NoSpaceLeft = 28;
@@ -65,7 +68,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         BackupPruning.RemoveIfEmpty(path);
     }
 
-    /// <summary>All disks or none.</summary>
+    /// <summary>Publishes the files of all disks, or none of them if an error occurs.</summary>
     void Publish()
     {
         List<string> files = [];
@@ -89,7 +92,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     {
         var task = await running.FollowAsync(now => now.Guest?.Exports is not null, progress, stop);
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        // Being asked for keeps it alive.
+        // Polling the task keeps it from reaching its idle timeout.
         var following = running.FollowAsync(_ => false, null, giveUp.Token);
         try
         {
@@ -107,7 +110,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         {
             await giveUp.CancelAsync();
             await Task.WhenAny(following);
-            // Where the node gave it up first, it knows why.
+            // If the node aborted the backup first, report its error instead: it has the cause.
             if (!following.IsFaulted)
             {
                 throw;
@@ -155,7 +158,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         if (earlier.Concat(catalog.All).FirstOrDefault(one => one.Manifest.Id == id) is not { } found
             || catalog.ChainOf(found)[0].Manifest.Base is not null)
         {
-            // Backups may be taken elsewhere. But a checkpoint also outlives a backup that was cut short.
+            // Only warn: the base may be stored elsewhere. It may also not exist, because a checkpoint outlives an interrupted backup.
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {directory} does not contain the backup that this increment "
                 + $"is based on, '{work.Since}' with its whole chain. It cannot be restored without that backup."));
         }
@@ -165,8 +168,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         }
     }
 
-    /// <param name="planned">What an automatic backup is based on if it is an increment.</param>
-    /// <param name="copy">Makes the file, and says how much it read.</param>
+    /// <param name="planned">The base of an automatic incremental backup.</param>
+    /// <param name="copy">Writes the backup file and returns the number of bytes read.</param>
     async Task AddAsync(
         VolumeReply volume, BackupExport disk, string id, StoredBackup? planned, Func<string, Task<long>> copy, CancellationToken stop)
     {

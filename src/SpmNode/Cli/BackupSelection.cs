@@ -19,7 +19,7 @@ sealed record SkippedDisk(VolumeReply Top, string Reason, DateTimeOffset? Overdu
 sealed class BackupSelection(
     NodeClient node, StatusReply status, string directory, IReadOnlyList<string> excluded, Action<string, Exception> fail)
 {
-    /// <summary>A stopped disk is left to the host that saved it within this time.</summary>
+    /// <summary>A stopped disk is left to another host if that host backed it up within this time.</summary>
     static readonly TimeSpan OtherHostsTurn = TimeSpan.FromHours(30);
 
     static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);

@@ -3,7 +3,9 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume compact</c>: takes a snapshot and pulls it into the new volume, which gets only the clusters in use.</summary>
+/// <summary>
+/// <c>spm volume compact</c>: takes a snapshot and pulls it into the new top volume, which receives only the clusters in use.
+/// </summary>
 static class CompactVerb
 {
     const string Snapshot = SnapshotLabel.Compaction;

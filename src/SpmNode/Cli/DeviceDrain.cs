@@ -43,7 +43,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
         return reply;
     }
 
-    /// <returns>Why the disk has no snapshot; null when it has.</returns>
+    /// <returns>Why the snapshot failed, or null on success.</returns>
     async Task<string?> TrySnapshotAsync(string disk)
     {
         try
@@ -57,7 +57,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
         }
     }
 
-    /// <summary>Merging downwards gives each disk its former UUID and format back.</summary>
+    /// <summary>Merges the temporary snapshots downwards, which restores each disk's original UUID and format.</summary>
     async Task MergeSnapshotsAsync()
     {
         var volumes = await node.AskAsync(new ListVolumesRequest(), null, stop);

@@ -69,7 +69,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     {
         var isNameTaken = alias is null && backup.Alias is not null && volumes.Exists(one => one.Alias == backup.Alias);
         var request = NewVolume(isNameTaken ? null : alias ?? backup.Alias, backup.Format);
-        // On local storage, a volume is its own image. Elsewhere, NBD guests name the volume.
+        // On local storage, the volume UUID is the image UUID. Elsewhere, keep the volume UUID too, because NBD guests refer to it.
         var uuid = target.IsLocal ? backup.Image : backup.Volume == backup.Image ? null : backup.Volume;
         var restored = await ImportAsync(target, request with
         {
@@ -85,7 +85,10 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         return restored;
     }
 
-    /// <summary>Each domain has its own paths. Only on this host: another one may still have the original's domain attached.</summary>
+    /// <summary>
+    /// Updates the disk's path, which differs between domains. Only this host is updated: another host may still have the original domain
+    /// attached.
+    /// </summary>
     static async Task RelinkAsync(RestoreTarget target, VolumeReply restored)
     {
         try

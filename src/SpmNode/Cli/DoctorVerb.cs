@@ -3,7 +3,7 @@ using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm doctor</c>: whether this machine is a good host, and what to do.</summary>
+/// <summary><c>spm doctor</c>: checks this host's configuration and storage, and suggests fixes.</summary>
 static class DoctorVerb
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -33,7 +33,7 @@ static class DoctorVerb
                     : Finding.Wrong("settings",
                         "this host is not configured. 'spm init' creates a pool, 'spm join' adds this host to one"));
             }
-            // The node warns of some of it, too.
+            // The node's warnings may duplicate the findings above.
             findings.AddRange((await PoolCheck.RunAsync(node)).Where(one => !findings.Exists(known => known.Text == one.Text)).ToList());
             return Output.Report(new CheckReport(findings.TrueForAll(one => one.Ok), findings), parsed.GetValue(json));
         });

@@ -5,7 +5,7 @@ using OvirtSpm.SpmNode.Setup;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm domain …</c>: a domain as a whole.</summary>
+/// <summary><c>spm domain …</c>: commands that act on a whole domain.</summary>
 static class DomainVerbs
 {
     static readonly Option<string> lun = new("--lun", "--domain") { Description = "the domain: " + CommonOptions.Place, Required = true };

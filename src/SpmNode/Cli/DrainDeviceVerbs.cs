@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm domain drain-device</c> and <c>remove-device</c>.</summary>
 static class DrainDeviceVerbs
 {
-    /// <summary>For one batch on a slow array.</summary>
+    /// <summary>Long enough to relocate one batch on a slow array.</summary>
     static readonly TimeSpan ReplyLimit = TimeSpan.FromMinutes(10);
 
     public static Command Drain()

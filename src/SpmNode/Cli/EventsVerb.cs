@@ -3,12 +3,12 @@ using System.Globalization;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm events</c>: what happened to the pool.</summary>
+/// <summary><c>spm events</c>: prints the pool's event log.</summary>
 static class EventsVerb
 {
     static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
 
-    /// <summary>A node that stands still is told, not waited for.</summary>
+    /// <summary>With --follow, a node that does not respond within this time is reported and polled again.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     public static Command Create()
@@ -51,12 +51,12 @@ static class EventsVerb
 
     static async Task FollowAsync(IStoragePool pool, EventsRequest asked, IReadOnlyList<PoolEvent> events, bool json, CancellationToken stop)
     {
-        // Of events that have no number yet, the first will have one above this; without any, everything is news.
+        // If none of the events has a sequence number yet, follow from the highest number in the log. With no events at all, follow from 0.
         var last = events.Count > 0 && events.All(one => one.Number is null) ? (await pool.AskAsync(new EventsRequest(Limit: EventsRequest.MostLimit), stop: stop)).Max(one => one.Number) ?? 0 : 0;
         string? problem = null;
         while (true)
         {
-            // What has no number yet comes again when it has one.
+            // Skip unnumbered events: a later poll returns them once they are recorded.
             foreach (var one in events.Where(one => one.Number is not null))
             {
                 last = Math.Max(last, one.Number!.Value);
@@ -88,7 +88,7 @@ static class EventsVerb
             }
             catch (Exception silent) when (silent is Refusal { Code: RefusalCode.Unavailable } or IOException or TimeoutException)
             {
-                // Whoever follows wants to see what comes next, above all now.
+                // Keep polling: the events after an outage are the most interesting ones.
                 events = [];
                 var why = silent is TimeoutException ? $"no response within {Patience.TotalSeconds:0} s" : silent.Message;
                 if (problem != why)
@@ -112,7 +112,7 @@ static class EventsVerb
     static string? Kind(string? given) => given is null || EventKind.All.Contains(given)
         ? given : throw Refusal.Invalid($"unknown event kind '{given}'. Valid kinds: {string.Join(", ", EventKind.All)}.");
 
-    /// <exception cref="Refusal">It is no time.</exception>
+    /// <exception cref="Refusal">The text is neither an age nor a timestamp.</exception>
     internal static DateTimeOffset? Since(string? given)
     {
         if (given is null)

@@ -3,7 +3,7 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>A file that an export makes: under its own name only when it is whole.</summary>
+/// <summary>The output file of an export, which gets its final name only when it is complete.</summary>
 sealed class ExportTarget : IDisposable
 {
     const string Suffix = ".part";
@@ -14,10 +14,13 @@ sealed class ExportTarget : IDisposable
 
     ExportTarget(string target, bool replace, ScratchDirectory directory) => (this.target, this.replace, this.directory) = (target, replace, directory);
 
-    /// <summary>Where it is written, in a directory beside its place: <c>.NAME.….part</c>. A program that is killed leaves it to the next export of that name.</summary>
+    /// <summary>
+    /// The temporary file, in a directory <c>.NAME.….part</c> next to the target. If the process is killed, the next export to the same
+    /// name removes it.
+    /// </summary>
     public string Path => directory.At("disk");
 
-    /// <exception cref="Refusal">Nothing may be written there; told before anything is read.</exception>
+    /// <exception cref="Refusal">The target cannot be written. This is checked before any data is read.</exception>
     public static ExportTarget At(string path, bool replace)
     {
         var target = System.IO.Path.GetFullPath(path);
@@ -29,7 +32,7 @@ sealed class ExportTarget : IDisposable
         {
             throw Refusal.Conflict($"{target} already exists. Use --force to replace it once the export is complete.");
         }
-        // A move would put a file in the place of a device's name, which is never what is meant.
+        // The final rename would replace the device node or link instead of writing to it.
         if (File.Exists(target) && ((File.GetAttributes(target) & FileAttributes.ReparsePoint) != 0 || !DeviceOpening.IsFile(target)))
         {
             throw Refusal.Conflict($"{target} is a device or a link, not a file; it is not replaced.");
@@ -39,7 +42,7 @@ sealed class ExportTarget : IDisposable
         return new ExportTarget(target, replace, ScratchDirectory.Create(place, prefix, Suffix));
     }
 
-    /// <returns>Where it is.</returns>
+    /// <returns>The file's final path.</returns>
     public string Publish()
     {
         try

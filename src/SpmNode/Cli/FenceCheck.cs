@@ -47,7 +47,7 @@ static class FenceCheck
         }
         catch (Refusal)
         {
-            // The check of the node reports that.
+            // PoolCheck reports an unreachable node.
             return [];
         }
     }

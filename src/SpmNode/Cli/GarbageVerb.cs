@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm domain gc</c>: a dry run, unless --yes says otherwise.</summary>
+/// <summary><c>spm domain gc</c>, which is a dry run without --yes.</summary>
 static class GarbageVerb
 {
     public static Command Create()

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm domain guard</c>: keeps a careless lvm2 of any host from changing a domain.</summary>
+/// <summary><c>spm domain guard</c>: protects a domain from accidental changes by lvm2 on any host.</summary>
 static class GuardVerb
 {
     public static Command Create() => new("guard", "Prevent stock lvm2 on any host from changing a domain")

@@ -3,7 +3,7 @@ using OvirtSpm.Guests;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm guest …</c>: which QEMU a node watches.</summary>
+/// <summary><c>spm guest …</c>: manages the guests that a node monitors.</summary>
 static class GuestVerbs
 {
     static readonly Option<string> url = CommonOptions.Url();
@@ -88,7 +88,7 @@ static class GuestVerbs
                     disk.HighestWrittenBytes is { } high ? SizeText.Format(high) : "", $"{disk.Extends}",
                     disk.LastLatencyMilliseconds is { } last ? $"{last:0.0} ms" : "",
                 })));
-        // A reason is a sentence, and one in a column would make every row as long.
+        // Reasons are too long for a column, so print them below the table.
         foreach (var (what, why) in guests.SelectMany(guest => guest.Disks.Select(disk => ($"{guest.Name}, {id(disk.Volume)}", disk.Why)).Prepend((guest.Name, guest.Why))))
         {
             if (!string.IsNullOrWhiteSpace(why))

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm host …</c>: who is there, who should be SPM, who is dead.</summary>
+/// <summary><c>spm host …</c>: lists and manages the pool's hosts, and controls which of them is SPM.</summary>
 static class HostCommands
 {
     static readonly Option<string> url = CommonOptions.Url();
@@ -92,7 +92,7 @@ static class HostCommands
             {
                 throw Refusal.Invalid($"host {which} was not fenced. Confirm with --yes.");
             }
-            // The agent runs three times, and a living host is watched for 3 T afterwards.
+            // Allow for three agent calls (off, status, on), and for observing the host id for 3 T (R39).
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(5));
             var reply = await node.AskAsync(new FenceHostRequest(Force: true) { Host = which });
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) was fenced: {reply.Volumes} "
@@ -182,7 +182,7 @@ static class HostCommands
         Console.Out.WriteLine(sentence);
     }
 
-    /// <summary>A host id that is held is not yet a host.</summary>
+    /// <summary>Distinguishes running nodes from other holders of a host id, such as joining nodes and other programs.</summary>
     static string State(HostReply host) => host.State is not ("live" or "unknown") ? host.State
         : host.Kind == "joining" ? "joining"
         : host.Kind == "left" ? "exited while joining"

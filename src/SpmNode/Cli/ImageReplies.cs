@@ -8,7 +8,7 @@ sealed record ImageInfoReply(
     string CompressionType, string Encryption, string? BackingFile, string? BackingFormat, string? DataFile, bool DataFileRaw, int Snapshots,
     IReadOnlyList<ImageBitmapReply> Bitmaps, IReadOnlyList<string> Problems, int Reads)
 {
-    /// <summary>What cannot be believed behind the header becomes a problem: the header itself still says what this is.</summary>
+    /// <summary>Damage beyond the header is listed as a problem instead of failing, because the header is still worth showing.</summary>
     public static async Task<ImageInfoReply> ReadAsync(IImageArea area)
     {
         var image = await Qcow2Image.OpenAsync(area);

@@ -6,7 +6,9 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm image …</c>: qcow2 images read without QEMU. Whoever names one declares that it is a qcow2; nothing it names is opened.</summary>
+/// <summary>
+/// <c>spm image …</c>: reads qcow2 images without QEMU. The format is never probed, and backing or data files are never opened.
+/// </summary>
 static class ImageVerbs
 {
     static readonly Argument<string> file = new("file") { Description = "a qcow2 image: a file or a block device" };

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm journal show</c>: what is under way, what was answered, what is not believed.</summary>
+/// <summary><c>spm journal show</c>: prints open operations, stored replies and damage.</summary>
 static class JournalVerbs
 {
     public static Command Create() => new("journal", "The pool's operation journal") { Show() };

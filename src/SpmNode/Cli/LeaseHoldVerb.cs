@@ -7,10 +7,10 @@ using OvirtSpm.Node.LeaseService;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm lease hold</c>: a command that runs only while a lease is held.</summary>
+/// <summary><c>spm lease hold</c>: runs a command only while a lease is held.</summary>
 static class LeaseHoldVerb
 {
-    /// <summary>Like those of timeout and env: what the command itself exits with is below.</summary>
+    /// <summary>Exit codes in the range that timeout(1) and env(1) use, above those that commands normally return.</summary>
     public const int Lost = 125, NotTaken = 124;
 
     static readonly TimeSpan ForEver = TimeSpan.FromDays(1000);
@@ -57,8 +57,8 @@ static class LeaseHoldVerb
         return command;
     }
 
-    /// <summary>Whoever reads the exit code wants to know above all whether the command may have run.</summary>
-    /// <param name="run">Given what is to be called when the command has been started.</param>
+    /// <summary>Maps a failure to an exit code that shows whether the command may have run.</summary>
+    /// <param name="run">Receives a callback, which it must call once the command has started.</param>
     internal static async Task<int> GuardAsync(Func<Action, Task<int>> run, Action<string, string> tell)
     {
         var started = false;
@@ -86,8 +86,8 @@ static class LeaseHoldVerb
         {
             code = await new HoldSupervision(lease, command, ThisHost.BootClock, why => events.Tell("losing", why)).RunAsync(stop);
         }
-        // R8: nothing works under it any more. After a loss, too: what is left of the deadline spares others the wait. Before anything is said:
-        // a reader that does not read would hold it up.
+        // R8: no process is using the lease any more. Release it even after a loss: if the deadline has not passed, that saves other hosts
+        // the wait. Release it before printing, because a full pipe would block.
         var kept = await lease.ReleaseAsync();
         if (code is null)
         {
@@ -121,7 +121,7 @@ static class LeaseHoldVerb
 
     sealed class HoldEvents(string name, bool asJson)
     {
-        /// <summary>Something a person should know.</summary>
+        /// <summary>Reports an event in both text and JSON mode.</summary>
         public void Tell(string what, string text)
         {
             if (asJson)
@@ -134,7 +134,7 @@ static class LeaseHoldVerb
             }
         }
 
-        /// <summary>All is well: only a program wants to know.</summary>
+        /// <summary>Reports a routine event, in JSON mode only.</summary>
         public void Note(string what, ulong version)
         {
             if (asJson)

@@ -5,7 +5,7 @@ using OvirtSpm.Node.LeaseService;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm lease release</c> and <c>repair</c>: after a host died, or a sector did.</summary>
+/// <summary><c>spm lease release</c> and <c>repair</c>: recover a lease from a dead holder or a damaged sector.</summary>
 static class LeaseRepairVerbs
 {
     public static Command Release(Option<string> lun, Option<int?> sectorSize, Option<bool> json)
@@ -16,7 +16,8 @@ static class LeaseRepairVerbs
         command.SetAction(async (parsed, stop) =>
         {
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
-            // Taken and given back: what proves that it may be taken is the same, and the version grows as for every change of hands.
+            // Acquire and release the lease. This reuses the proof that the holder is dead, and increments the version like any change of
+            // owner.
             await using var lease = await StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize)).TakeLeaseAsync(
                 wanted, parsed.GetValue(wait) ? TimeSpan.FromHours(1) : TimeSpan.Zero,
                 note => Console.Error.WriteLine($"spm: {note}"), stop, onlyFromTheDead: true);

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm lease …</c>: what stands in the lease areas.</summary>
+/// <summary><c>spm lease …</c>: shows and manages the leases on the storage.</summary>
 static class LeaseVerbs
 {
     static readonly Option<string> lun = CommonOptions.Lun();
@@ -12,7 +12,7 @@ static class LeaseVerbs
     static readonly Option<bool> wait = CommonOptions.Wait();
     static readonly RequestIds ids = new(0, Guid.NewGuid());
 
-    /// <summary>For verbs that hold a lease or write one sector of it: they are hosts of their own, beside running nodes.</summary>
+    /// <summary>For commands that hold or repair a lease. They join under a host id of their own, so nodes may be running.</summary>
     static readonly Option<string> held = new("--lun", "--domain")
     {
         Description = "the domain: " + CommonOptions.Place + "; nodes may be running",

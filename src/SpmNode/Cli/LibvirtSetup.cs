@@ -15,14 +15,16 @@ static class LibvirtSetup
     const string Helper = "/etc/apparmor.d/usr.lib.libvirt.virt-aa-helper";
     const string LocalHelperRules = "/etc/apparmor.d/local/usr.lib.libvirt.virt-aa-helper";
 
-    /// <summary>The helper reads qcow2 headers to write a guest's rules, by default only in a few directories such as /srv.</summary>
+    /// <summary>
+    /// virt-aa-helper reads qcow2 headers to generate a guest's rules. By default it may do so only in a few directories, such as /srv.
+    /// </summary>
     const string HelperRule = "/**/images/*-*-*-*-*/*-*-*-*-* r,";
     const string Fix = "Run 'spm libvirt setup'";
     const int SIGHUP = 1;
 
     static readonly string[] Daemons = ["libvirtd", "virtqemud"];
 
-    /// <param name="directory">Of the disks' paths.</param>
+    /// <param name="directory">The directory that contains the disks' permanent paths.</param>
     public static async Task RunAsync(string pool, string directory, TextWriter output)
     {
         if (!HasHook || IsHookOutdated)

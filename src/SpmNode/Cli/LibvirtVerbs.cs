@@ -10,7 +10,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm libvirt …</c></summary>
 static class LibvirtVerbs
 {
-    /// <summary>R47: for a node that is not ready. While the hook waits, libvirt cannot even list its domains.</summary>
+    /// <summary>R47: how long to wait for a node that is not ready. While the hook waits, libvirt cannot even list its domains.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(5), RetryDelay = TimeSpan.FromMilliseconds(250);
 
     static readonly Option<string> url = CommonOptions.Url();
@@ -54,7 +54,7 @@ static class LibvirtVerbs
             }
             catch (Refusal invalid) when (invalid.Code == RefusalCode.Invalid)
             {
-                // Its exit code would be 2, which the hook script takes for a release without this command.
+                // Avoid exit code 2, which the hook script interprets as a release without this command.
                 throw Refusal.Conflict(invalid.Message);
             }
         });
@@ -74,7 +74,7 @@ static class LibvirtVerbs
         var patience = mayDefer ? TimeSpan.Zero : Patience;
         try
         {
-            // Only the nodes of its own disks: a domain that hangs must not delay other guests.
+            // Call only the nodes that serve this guest's disks, so that a hung storage domain does not delay other guests.
             var replies = await Task.WhenAll(host.HasGateway && parsed.GetValue(url) is null
                 ? layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
                     .Select(own => CallAsync(parsed, operation, domain, own, own.Key, patience, stop))
@@ -104,7 +104,7 @@ static class LibvirtVerbs
         }
     }
 
-    /// <summary>Only what the node reads: the rest may be large, and may contain passwords.</summary>
+    /// <summary>Extracts only the XML that the node needs: the rest may be large, and may contain passwords.</summary>
     static string Excerpt(DomainXml domain) => new XElement(
         "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
         new XElement("metadata", domain.Root.Elements("metadata").Elements()
@@ -138,7 +138,7 @@ static class LibvirtVerbs
             catch (Refusal refused) when (!isNeeded
                 && (operation == "release" || refused.Code is RefusalCode.Unavailable or RefusalCode.Unsupported))
             {
-                // The node finds a stopped guest by itself, and a guest whose disks were activated by hand starts without it.
+                // The node detects a stopped guest by itself, and a guest with manually activated disks can start without the node.
                 return [];
             }
             catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
@@ -154,7 +154,7 @@ static class LibvirtVerbs
         }
     }
 
-    /// <summary>Only these paths are certainly the node's. A domain with other disks must not wait for it.</summary>
+    /// <summary>Whether a path certainly belongs to the node. A guest without such a disk must not wait for the node.</summary>
     static bool NeedsNode(DomainLayer layer) => layer.Path.StartsWith("/run/spm/", StringComparison.Ordinal)
         || layer.Path.StartsWith($"{SocketPlace.AttachedStates}/", StringComparison.Ordinal)
         || layer.Type == "volume" && layer.Path.StartsWith($"{DomainDisks.LibvirtPool}/", StringComparison.Ordinal);

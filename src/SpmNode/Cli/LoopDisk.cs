@@ -2,11 +2,14 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>A raw volume that is a file, as a block device of this host, for tools that want one.</summary>
-/// <remarks>The kernel's loop driver knows nothing of QEMU's locks. It gets a file that is locked already, and keeps it locked for as long as it has it (F2).</remarks>
+/// <summary>Attaches a raw volume of a file domain as a loop device, for tools that need a block device.</summary>
+/// <remarks>
+/// The loop driver does not take QEMU's locks. It is given a file that is already locked, and the locks last as long as it keeps that file
+/// open (F2).
+/// </remarks>
 static class LoopDisk
 {
-    /// <returns>The device.</returns>
+    /// <returns>The loop device's path.</returns>
     public static async Task<string> AttachAsync(NodeClient node, string volume, bool readOnly, bool exclusive)
     {
         if (readOnly)
@@ -44,7 +47,7 @@ static class LoopDisk
         }
     }
 
-    /// <summary>What <see cref="AttachAsync"/> made of it goes; a device that is in use keeps the file, and so the volume active.</summary>
+    /// <summary>Detaches the volume's loop devices. A device that is in use keeps the file open, so the volume stays active.</summary>
     public static async Task DetachAsync(NodeClient node, string volume)
     {
         var attached = (await node.StatusAsync()).Active.Select(active => (active.Volume, Devices: LoopDevice.Of(active.Socket))).Where(one => one.Devices.Count > 0).ToList();

@@ -4,12 +4,12 @@ using static OvirtSpm.Contracts.Finding;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>What a node needs of its machine, looked at from outside: also while it does not start. Writes nothing.</summary>
+/// <summary>Checks that this machine meets a node's requirements. It needs no running node and writes nothing.</summary>
 static class MachineCheck
 {
     const long NeededStateBytes = 64 << 20;
 
-    /// <summary>A LUN whose last path failed answers when one is back: after minutes, or never.</summary>
+    /// <summary>I/O to a LUN whose last path has failed can block until a path recovers, which may be never.</summary>
     static readonly TimeSpan patience = TimeSpan.FromSeconds(10);
 
     static readonly (string Program, string For)[] programs =

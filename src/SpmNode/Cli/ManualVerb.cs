@@ -4,7 +4,9 @@ using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm manual</c>: what a package has beside the program, for one that was installed without.</summary>
+/// <summary>
+/// <c>spm manual</c>: writes the manual pages, shell completions and example settings, for installations without a package.
+/// </summary>
 static class ManualVerb
 {
     public static Command Create()
@@ -20,7 +22,7 @@ static class ManualVerb
         return verb;
     }
 
-    /// <returns>How many files.</returns>
+    /// <returns>The number of files written.</returns>
     static int Write(Command root, string directory)
     {
         List<(string Path, string Text)> files =

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume merge</c> and <c>collapse</c>: by the guest's QEMU while one runs, else by the SPM.</summary>
+/// <summary><c>spm volume merge</c> and <c>collapse</c>. QEMU performs the merge if a guest is running, and the SPM otherwise.</summary>
 static class MergeVerbs
 {
     static readonly Option<bool> pull = Pull();

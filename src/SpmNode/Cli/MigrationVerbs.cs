@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm guest migrate…</c>: all asked of the host that the guest comes to.</summary>
+/// <summary><c>spm guest migrate…</c>. All requests go to the destination host.</summary>
 static class MigrationVerbs
 {
     static readonly TimeSpan QemuPatience = TimeSpan.FromSeconds(60);
@@ -68,7 +68,9 @@ static class MigrationVerbs
         return command;
     }
 
-    /// <summary>A manager starts the new QEMU itself, as a part of the migration.</summary>
+    /// <summary>
+    /// Starts the task. In a migration that a VM manager runs, retries until the manager has started the destination QEMU.
+    /// </summary>
     static async Task<TaskReply> BeginAsync(NodeClient node, GuestWork.Migrate work, CancellationToken stop)
     {
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(100, stop))

@@ -3,7 +3,7 @@ using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume move</c>: from one domain to another, by the SPMs of both or as the SPM of both.</summary>
+/// <summary><c>spm volume move</c>: moves a volume between domains, through their SPMs or offline as the SPM of both.</summary>
 static class MoveVerb
 {
     static readonly Argument<string> reference = new("volume")
@@ -51,7 +51,7 @@ static class MoveVerb
         return command;
     }
 
-    /// <summary>Of two nodes one may be left out: it is the usual one, as for every command.</summary>
+    /// <summary>If only one of --url and --to-url is given, the other is the default node.</summary>
     static (string? Url, string? ToUrl, string? Lun, string? ToLun) Ends(ParseResult parsed)
     {
         var isAsked = parsed.GetValue(url) is not null || parsed.GetValue(toUrl) is not null;

@@ -78,7 +78,9 @@ static class NodeCommands
         return command;
     }
 
-    /// <summary>Only the SPM has the figures in memory. Another node reads the storage, which must not hold the status up.</summary>
+    /// <summary>
+    /// Only the SPM has the space figures in memory. Other nodes read the storage, so a timeout keeps that from blocking the status.
+    /// </summary>
     static async Task<DomainReply?> ReadDomainAsync(NodeClient node)
     {
         try
@@ -94,10 +96,12 @@ static class NodeCommands
     static IEnumerable<string[]> Active(StatusReply status) =>
         status.Active.Select(a => new[] { a.ReadOnly ? "active, read-only" : "active", $"{a.Volume} {SizeText.Format(a.AllocatedBytes)} of {SizeText.Format(a.MaximumBytes)}, {a.Socket}" });
 
-    /// <summary>The word that 'spm host list' has, and what the node is doing.</summary>
+    /// <summary>The role as 'spm host list' names it, followed by the node's state.</summary>
     static string Role(string role) => role switch { "leading" => "SPM (leading)", "following" => "HSM (following)", _ => role };
 
-    /// <summary>Said when a renewal is overdue: one comes every 2 T + 0.5 s, and is seen as much later.</summary>
+    /// <summary>
+    /// Describes an overdue SPM renewal. Renewals are 2 T + 0.5 s apart, and another host may take as long again to read one.
+    /// </summary>
     static string Silence(StatusReply status) => status.LeaderSilentSeconds is { } silent && silent > (4 * status.IoTimeoutSeconds) + 2
         ? $"; unresponsive for {silent:0} s: if it is dead, another host takes over within "
             + $"{Math.Max(status.FailoverBoundSeconds - silent, 0):0} s"

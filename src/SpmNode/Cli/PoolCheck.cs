@@ -1,9 +1,9 @@
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>What this host's node says of itself and of the others.</summary>
+/// <summary>Checks the status that this host's node reports for itself and the other hosts.</summary>
 static class PoolCheck
 {
-    /// <summary>Times in the history, and the end of tokens, are those of the host that looks at its clock.</summary>
+    /// <summary>The tolerated clock skew. Event timestamps and token expiry depend on each host's own clock.</summary>
     static readonly TimeSpan ClockLimit = TimeSpan.FromSeconds(5);
 
     public static async Task<IReadOnlyList<Finding>> RunAsync(NodeClient node)
@@ -40,7 +40,7 @@ static class PoolCheck
         ];
     }
 
-    /// <returns>Null when it cannot be seen, or agrees.</returns>
+    /// <returns>Null if the host's clock is within the limit or cannot be read.</returns>
     static async Task<Finding?> ClockAsync(NodeClient node, HostReply host)
     {
         try

@@ -8,7 +8,9 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <param name="Place">Null if it is reached through a node.</param>
 sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainReply Domain, IReadOnlyList<VolumeReply> Volumes)
 {
-    /// <summary>Longer than for other commands: a late reply costs the restored disk its identity.</summary>
+    /// <summary>
+    /// Longer than for other commands: if a domain does not reply in time, the restored disk cannot keep its original UUIDs.
+    /// </summary>
     static readonly TimeSpan LeastTimeout = TimeSpan.FromSeconds(15);
 
     public bool IsLocal => LocalDomain.Is(Domain.Kind);

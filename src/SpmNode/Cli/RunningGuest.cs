@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>A task on a running guest, as a command begins and follows it.</summary>
+/// <summary>Starts a task on a running guest and follows its progress, on behalf of a command.</summary>
 sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
 {
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(300), SilenceLimit = TimeSpan.FromMinutes(5);
@@ -25,9 +25,12 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
 
     public static long SpeedOf(ParseResult parsed, Option<string> speed) => parsed.GetValue(speed) is { } typed ? Sizes.Parse(typed) : 0;
 
-    /// <summary>At the host that has the first disk; of a guest by its name, at <paramref name="on"/>.</summary>
-    /// <param name="url">Null where the command works without a node.</param>
-    /// <returns>Null when no watched guest runs on the disk: the SPM does the work then, or says who uses it.</returns>
+    /// <summary>Starts the task on the host that writes the first disk or, if a guest is named, on host <paramref name="on"/>.</summary>
+    /// <param name="url">Null for an offline command.</param>
+    /// <returns>
+    /// Null if no watched guest uses the disk. The caller then falls back to the SPM, which does the work or reports that the disk is in
+    /// use.
+    /// </returns>
     public static async Task<RunningGuest?> TryBeginAsync(string? url, GuestWork work, string? on = null)
     {
         if (url is null)
@@ -55,17 +58,17 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         return running is null ? null : await TerminalProgress.RunAsync(work.Kind, asJson, progress => running.FollowAsync(_ => false, progress, stop));
     }
 
-    /// <summary>For commands that answer with a volume.</summary>
+    /// <summary>Runs a task whose result is a volume.</summary>
     public static async Task<VolumeReply?> TryChangeAsync(string? url, GuestWork work, bool asJson, CancellationToken stop) =>
         await TryRunAsync(url, work, asJson, stop) is not { } done ? null
         : done.Result ?? throw Refusal.Unknown(
             $"task {done.Task} completed, but its volume could not be read afterwards. 'spm volume list' shows it.");
 
-    /// <summary>The node that has a task: a guest's begins with the id of its host.</summary>
+    /// <summary>Returns a client for the node that runs a task. The id of a guest task starts with its host id.</summary>
     public static Task<NodeClient> AtAsync(NodeClient asked, string? id) => asked.OnAsync(LiveMark.TryParseTask(id, out var host, out _) ? $"{host}" : null);
 
-    /// <summary>Until it is done or has come so far, over restarts of its node, too.</summary>
-    /// <param name="stop">Cancels the task, and waits for its end.</param>
+    /// <summary>Polls the task until it has finished or <paramref name="enough"/> is true, even across restarts of its node.</summary>
+    /// <param name="stop">Cancels the task; the call then waits for the cancellation to complete.</param>
     public async Task<TaskReply> FollowAsync(Func<TaskReply, bool> enough, IProgress<double>? progress, CancellationToken stop)
     {
         string? said = null;
@@ -126,7 +129,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         }
         catch (Refusal)
         {
-            // An older node, a host's own disk, a dead host, no such volume: the request for a stopped disk says what is to be said.
+            // An older node, local storage, a dead host or an unknown volume. Fall back to the request for a stopped disk, which reports
+            // any error.
         }
         await asked.DisposeAsync();
         return null;

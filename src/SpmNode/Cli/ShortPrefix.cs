@@ -2,8 +2,10 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>Guards commands that destroy data against a name such as <c>db01</c> that is no alias and happens to begin a uuid.</summary>
-/// <remarks>Scripts may rely on short prefixes, so only a terminal is asked, unless the domain's rule refuses them.</remarks>
+/// <summary>Protects destructive commands from a name such as <c>db01</c> that matches no alias but happens to be a UUID prefix.</summary>
+/// <remarks>
+/// Scripts may rely on short prefixes, so confirmation is required only on a terminal. A domain rule can refuse them altogether.
+/// </remarks>
 static class ShortPrefix
 {
     /// <param name="open">Opens the pool for reading; called only for what could be a short prefix.</param>

@@ -3,7 +3,7 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm snapshot …</c>: the same verbs whether a guest runs or not.</summary>
+/// <summary><c>spm snapshot …</c>: these commands serve both running and stopped guests.</summary>
 static class SnapshotVerbs
 {
     static readonly Argument<string> disk = new("disk") { Description = "UUID, unique UUID prefix, or alias" };
@@ -17,16 +17,16 @@ static class SnapshotVerbs
     public static Command Create() => new("snapshot",
         "Point-in-time snapshots of disks, including those of running guests") { Take(), List(), Revert(), Delete() };
 
-    /// <summary>For whoever gives no name.</summary>
+    /// <summary>The default name of a snapshot or checkpoint: the current UTC time.</summary>
     public static string NameOfNow() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
 
-    /// <returns>The volumes that 'snapshot create' left below a disk, the newest first; none where that cannot be read.</returns>
+    /// <returns>The volumes that 'snapshot create' left below a disk, newest first; empty if they cannot be listed.</returns>
     public static async Task<IReadOnlyList<SnapshotReply>> BelowAsync(IStoragePool pool, string volume)
     {
         try
         {
             var below = (await pool.AskAsync(new ListSnapshotsRequest(volume))).Snapshots;
-            // A parent that was created by hand goes by its own name, and is nobody's leftover.
+            // A manually created parent has its own alias rather than DISK@SNAPSHOT, and does not count as a leftover snapshot.
             return below is [var newest, ..] && (await pool.AskAsync(new GetVolumeRequest(newest.Volume))).Alias?.Contains('@') == true
                 ? below : [];
         }
@@ -161,6 +161,6 @@ static class SnapshotVerbs
     }
 }
 
-/// <param name="Disk">The volume that is the first disk from now on.</param>
-/// <param name="Guest">Null when none ran.</param>
+/// <param name="Disk">The new top volume of the first disk.</param>
+/// <param name="Guest">Null if no guest was running.</param>
 sealed record SnapshotTakenReply(string Name, VolumeReply? Disk, GuestProgress? Guest);

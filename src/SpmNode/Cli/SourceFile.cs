@@ -4,10 +4,10 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>Checks a file that a node will read later, where the user sees the result: the node could only log it.</summary>
+/// <summary>Checks a file that a node will read later, so that the user sees problems that the node could only log.</summary>
 static class SourceFile
 {
-    /// <summary>Does nothing for a file that this process cannot read: only the node has to be able to.</summary>
+    /// <summary>Skips a file that this process cannot read, because only the node needs access to it.</summary>
     /// <exception cref="Refusal">It is an incremental backup of an earlier release, which is marked only in its manifest.</exception>
     public static async Task CheckAsync(string path, bool isRaw, CancellationToken stop)
     {

@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm domain set</c>: the pool's rules for space, and how they are said.</summary>
+/// <summary><c>spm domain set</c>, and the table rows that show a pool's space and policies.</summary>
 static class SpaceVerb
 {
     public static Command Create()
@@ -82,7 +82,10 @@ static class SpaceVerb
         policies != new SpaceRequest() ? throw Refusal.Invalid("nothing was changed: set timeouts and policies in separate commands.")
         : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
 
-    /// <summary>An SPM of an earlier release ignores newer rules, and refuses a request that has nothing else as empty.</summary>
+    /// <summary>
+    /// Changes the rules, and detects an SPM of an earlier release. Such an SPM ignores rules that it does not know, and refuses a request
+    /// with no others as empty.
+    /// </summary>
     internal static async Task<SpaceReply> ChangeAsync(IStoragePool pool, SpaceRequest request)
     {
         try
@@ -96,7 +99,7 @@ static class SpaceVerb
         catch (Refusal empty) when (request != new SpaceRequest()
             && empty.Message.StartsWith("nothing to change", StringComparison.Ordinal))
         {
-            // Explained below.
+            // Fall through to the error about the SPM's release.
         }
         throw await EarlierSpm.RefusalAsync(pool, request.Takeover is null ? "does not have this rule" : "has no quick takeover");
     }
@@ -134,7 +137,7 @@ static class SpaceVerb
                 + $"{TimeSpan.FromSeconds(seconds).TotalHours:0.#} h"]] : [],
     ];
 
-    /// <param name="level">As the API says it.</param>
+    /// <param name="level">The space level as the API reports it.</param>
     static string Level(string? level) => level switch
     {
         null or "ample" => "",

@@ -8,8 +8,11 @@ using OvirtSpm.Tools.Commands;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>The program <c>spm</c>: one verb tree, three exit codes.</summary>
-/// <remarks>0 done · 1 refused or failed, the reason on stderr · 2 wrong usage; <see cref="Failures"/> has more for who asks. stdout carries only what was asked for.</remarks>
+/// <summary>The <c>spm</c> program: builds the command tree and runs a command line.</summary>
+/// <remarks>
+/// The exit code is 0 for success, 1 for a failure (explained on stderr) and 2 for a usage error; <see cref="Failures"/> has optional
+/// detailed codes. Only the requested output goes to stdout.
+/// </remarks>
 public static class SpmCommand
 {
     static readonly OrderedDictionary<string, Func<Command>> groups = new()
@@ -42,7 +45,10 @@ public static class SpmCommand
         ["complete"] = () => Manual.NameCompletion.Create(Create),
     };
 
-    /// <param name="first">The first word that was typed. If it names a group, the others are not built: compiling them is most of a short command's time.</param>
+    /// <param name="first">
+    /// The first argument. If it names a group, only that group is built: JIT-compiling all of them would dominate a short command's run
+    /// time.
+    /// </param>
     internal static RootCommand Create(string first = "")
     {
         var root = new RootCommand("A storage pool manager for virtual machines on shared block storage.");
@@ -56,7 +62,7 @@ public static class SpmCommand
         return root;
     }
 
-    /// <summary>Runs the command as the whole process: signals stop it.</summary>
+    /// <summary>Runs the command as the process's entry point, with signal handling.</summary>
     public static async Task<int> RunAsync(string[] arguments)
     {
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, EndInOrder);
@@ -85,8 +91,8 @@ public static class SpmCommand
     }
 
     /// <remarks>
-    /// A closed terminal sends SIGHUP. So does the kernel when a shell ends and something that it started is stopped. Left alone,
-    /// the signal ends a node without a word, with its leases held. Under nohup it does not arrive.
+    /// SIGHUP arrives when the terminal closes, or when a shell exits while one of its jobs is stopped. By default it would kill a node
+    /// silently, with its leases still held. Under nohup it is ignored.
     /// </remarks>
     static void EndInOrder(PosixSignalContext signal)
     {

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm task …</c>: long work of the SPM, and of nodes on their running guests.</summary>
+/// <summary><c>spm task …</c>: long-running tasks of the SPM, and the nodes' tasks on running guests.</summary>
 static class TaskVerbs
 {
     static readonly TimeSpan Look = TimeSpan.FromSeconds(1), HostPatience = TimeSpan.FromSeconds(3);
@@ -41,7 +41,7 @@ static class TaskVerbs
         }),
     };
 
-    /// <summary>The SPM's, and those of every host that answers.</summary>
+    /// <summary>Lists the SPM's tasks and the guest tasks of every host that responds.</summary>
     static async Task<IReadOnlyList<TaskReply>> ListAsync(NodeClient node)
     {
         var leading = await node.TasksAsync();
@@ -54,7 +54,7 @@ static class TaskVerbs
             }
             catch (Refusal)
             {
-                // It is older, or away.
+                // The host runs an earlier release or is unreachable.
                 return [];
             }
         }));

@@ -3,7 +3,7 @@ using OvirtSpm.SpmNode.Imports;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm template …</c>: images that live elsewhere, of which a host makes its machines.</summary>
+/// <summary><c>spm template …</c>: manages the read-only images from which disks are created.</summary>
 static class TemplateVerbs
 {
     static readonly Option<string> lun = CommonOptions.Lun();
@@ -44,7 +44,7 @@ static class TemplateVerbs
         StorageKinds.Command("template serve"),
     };
 
-    /// <summary>The creation of a volume would fetch it, too, but in silence.</summary>
+    /// <summary>Fetches a template with a progress bar. Creating a volume would fetch it too, but without showing progress.</summary>
     public static async Task FetchIfElsewhereAsync(IStoragePool pool, string template, bool asJson, CancellationToken stop)
     {
         if (await pool.AskAsync(new GetVolumeRequest(template)) is { From.Fetched: false } known)
@@ -83,7 +83,7 @@ static class TemplateVerbs
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(typed), parsed.GetValue(format) ?? "", parsed.GetValue(alias),
                 parsed.GetValue(devices));
             using var image = new StagedImage(parsed, typed, asked.Format, bytes, parsed.GetValue(json));
-            // An administrator's own handler for http or https keeps its addresses.
+            // A custom http or https handler takes precedence over the built-in download, unless a checksum is given.
             var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
                 && parsed.GetValue(StagedImage.ChecksumOption) is null;
             if (bytes == 0 && (hasHandler || !image.IsNeeded))
@@ -95,7 +95,7 @@ static class TemplateVerbs
             var made = asked.Format is "" ? throw Refusal.Invalid("specify the format of the unpacked image with --format, e.g. qcow2.")
                 : await new TemplateImport(place, node, parsed.GetValue(json)).RunAsync(image, asked, bytes, stop);
             VolumeOutput.PrintOne(made, parsed.GetValue(json));
-            // Only shared domains have cow volumes. On local storage, the newest template has the name.
+            // Warn only in shared domains, which alone have cow volumes. On local storage, an alias refers to the newest template.
             if (made.Format == "cow")
             {
                 VolumeOutput.WarnOfNamesakes(made);
@@ -114,7 +114,7 @@ static class TemplateVerbs
         var made = await pool.AskAsync(asked);
         VolumeOutput.PrintOne(made, parsed.GetValue(json));
         var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
-        // Among templates the newest one has the name.
+        // Templates may share an alias, which then refers to the newest one.
         if (Array.Exists(namesakes, other => other.Role != "template"))
         {
             VolumeOutput.WarnOfNamesakes(made);
@@ -125,7 +125,7 @@ static class TemplateVerbs
         : StorageKinds.Local(target.Lun, "does not support templates by URI: 'spm volume import' imports an image, "
             + "and 'spm volume template' turns it into a template").OpenOffline(wait: false);
 
-    /// <summary>A node may run in another directory.</summary>
+    /// <summary>Converts a path to an absolute file URI, because the node may have a different working directory.</summary>
     static string Full(string typed) => typed.Contains(':', StringComparison.Ordinal) && !File.Exists(typed) ? typed
         : $"file://{string.Join('/', Path.GetFullPath(typed).Split('/').Select(Uri.EscapeDataString))}";
 

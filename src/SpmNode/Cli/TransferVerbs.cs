@@ -8,7 +8,7 @@ using static OvirtSpm.SpmNode.Imports.StagedImage;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume import|export|measure</c>: disks that come into a pool and leave it.</summary>
+/// <summary><c>spm volume import|export|measure</c>: copies disks into and out of a pool.</summary>
 static class TransferVerbs
 {
     static readonly Option<string> lun = CommonOptions.Lun();

@@ -5,7 +5,7 @@ using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>A command line that cannot be read: what is wrong with it, and what was probably meant.</summary>
+/// <summary>Reports command-line errors and suggests corrections.</summary>
 static class UsageErrors
 {
     /// <returns>The exit code.</returns>
@@ -14,14 +14,15 @@ static class UsageErrors
         var command = parsed.CommandResult.Command;
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [] or ["help"])
         {
-            // 'spm' or 'spm volume' alone: which commands there are. On stderr: a script whose variable was empty must not take it for an answer.
+            // 'spm' or 'spm volume' alone lists the commands. Unless help was requested, use stderr, so that a script with an empty
+            // variable does not mistake the list for a result.
             var asked = parsed.UnmatchedTokens.Count > 0;
             command.Parse(["--help"]).Invoke(new InvocationConfiguration { Output = asked ? Console.Out : Console.Error });
             return asked ? 0 : 2;
         }
         var verb = NameOf(parsed.CommandResult);
         var said = parsed.Errors.Select(error => Explain(error, parsed)).Distinct().ToList();
-        // After a word that is no command of the group, that one is missing, too.
+        // An unknown subcommand also causes a "missing command" error; report only the cause.
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var unknown, ..])
         {
             said = [$"unknown command '{verb} {unknown}'.{Meant(unknown, command.Subcommands.Select(one => one.Name))}"];
@@ -29,11 +30,11 @@ static class UsageErrors
         return Failures.Tell($"{string.Join('\n', said)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
     }
 
-    /// <summary>The parser takes an unknown option for an argument, such as the name of a disk.</summary>
+    /// <summary>Reports an unknown option that the parser has accepted as an argument, such as a disk name.</summary>
     /// <returns>The exit code; null if there is no such option.</returns>
     public static int? TellOptionAsName(ParseResult parsed)
     {
-        // Behind '--' anything is a name, and a program that is to be run has options of its own.
+        // Skip everything after '--', and the arguments of a program to be run, which has its own options.
         var options = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
             .Where(token => token.Value is ['-', '-', _, ..] or ['-', >= 'a' and <= 'z' or >= 'A' and <= 'Z', ..]);
         var names = parsed.CommandResult.Children.OfType<ArgumentResult>().Where(result => result.Argument.Name != "command")
@@ -48,7 +49,9 @@ static class UsageErrors
             nameof(RefusalCode.Invalid));
     }
 
-    /// <summary>The root command is named after the process, which need not be this program.</summary>
+    /// <summary>
+    /// Returns the full command name. The root is always "spm": the parser names it after the process, which may be another program.
+    /// </summary>
     static string NameOf(CommandResult result) => result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
 
     static string Explain(ParseError error, ParseResult parsed)
@@ -63,7 +66,7 @@ static class UsageErrors
 
     static string Meant(string typed, IEnumerable<string> known) => NearWord.Find(typed, known) is { } near ? $" Did you mean '{near}'?" : "";
 
-    /// <returns>What would have been right; null where the value is not what is wrong.</returns>
+    /// <returns>A description of the expected type, or null if the value's type is not the problem.</returns>
     static string? Expected(Type type, string value) => (Nullable.GetUnderlyingType(type) ?? type) switch
     {
         var number when number == typeof(int) && !int.TryParse(value, CultureInfo.InvariantCulture, out _) => "a whole number",

@@ -26,7 +26,7 @@ static class VolumeOutput
             return;
         }
         var id = VolumeIds.Shorten(volumes.Select(volume => volume.Volume), VolumeIds.AmongAll);
-        // Aliases last: they may be long, and then only their own rows are.
+        // The alias is the last column, so that a long one does not widen every row.
         Output.WriteTable(
             ["VOLUME", "ROLE", "PARENT", "FORMAT", "VIRTUAL", "ALLOCATED", "STATE", "ACTIVE ON", "ALIAS"],
             volumes.Select(v => new[]

@@ -3,7 +3,7 @@ using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm volume …</c>: the same verbs against a node or straight on the LUN.</summary>
+/// <summary><c>spm volume …</c>: volume commands, run through a node or directly on the storage.</summary>
 static class VolumeVerbs
 {
     static readonly Option<string> lun = CommonOptions.Lun();
@@ -130,7 +130,7 @@ static class VolumeVerbs
             Say(parsed, changed, $"the virtual size of {Called(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
         }, generation);
 
-    /// <summary>A request names a whole size, so that it can be sent twice: what is to be added is added here, once.</summary>
+    /// <summary>Resolves an increment to an absolute size. Requests carry absolute sizes so that they can safely be repeated.</summary>
     static async Task<(string Volume, long Bytes)> SettleAsync(IStoragePool pool, ParseResult parsed, SizeChange size, Func<VolumeReply, long> present)
     {
         var volume = parsed.GetValue(reference)!;
@@ -261,7 +261,7 @@ static class VolumeVerbs
             }
             if (parsed.GetValue(count) is { } all)
             {
-                // One is there: it says that the others will be possible, too.
+                // The first volume has shown that the request is valid; create the rest concurrently.
                 var more = await Task.WhenAll(Enumerable.Range(2, all - 1).Select(number => pool.AskAsync(Numbered(asked with { Volume = $"{Guid.NewGuid()}", Request = ids.Next() }, name: parsed.GetValue(alias) ?? parsed.GetValue(name), number), null, stop)));
                 VolumeOutput.Print([made, .. more], asJson);
                 return;
@@ -274,7 +274,7 @@ static class VolumeVerbs
 
     static CreateVolumeRequest Numbered(CreateVolumeRequest request, string? name, int? number) => name is null || number is null ? request : request with { Alias = $"{name}{number}" };
 
-    /// <summary>What cannot be right whatever is in the file.</summary>
+    /// <summary>Rejects uses of --adopt that are invalid regardless of the file's contents.</summary>
     static void RefuseAdoption(ParseResult parsed, string file, string? origin, string format, bool isDeclared)
     {
         if (!isDeclared)
@@ -320,8 +320,8 @@ static class VolumeVerbs
         }, request);
     }
 
-    /// <returns>Its value is <c>cow</c> or <c>raw</c>; people also know the first one as qcow2.</returns>
-    /// <param name="more">Possible here, too.</param>
+    /// <returns>An option that accepts <c>cow</c>, its synonym <c>qcow2</c>, and <c>raw</c>.</returns>
+    /// <param name="more">Additional accepted values.</param>
     internal static Option<string> FormatOption(string name, params string[] more) => new Option<string>(name)
     {
         Description = "cow or qcow2: thin; raw: preallocated on a LUN, sparse in a directory" + (more is [] ? "" : "; tree: an empty root file system for a container, on btrfs"),
@@ -331,7 +331,7 @@ static class VolumeVerbs
 
     static string Request(ParseResult parsed) => parsed.GetValue(request) ?? ids.Next();
 
-    /// <summary>R24: whoever does not know what became of a request is told how to ask.</summary>
+    /// <summary>R24: if a request's outcome is unknown, adds its id to the error so that the user can repeat it safely.</summary>
     static async Task<T> Named<T>(string id, Func<Task<T>> ask)
     {
         try
@@ -353,7 +353,7 @@ static class VolumeVerbs
         string name, string what, Argument[] arguments, bool writes, Func<ParseResult, T> read, Func<IStoragePool, ParseResult, T, Task> act, params Option[] more) =>
         Verb(name, what, arguments, writes, read, (pool, parsed, asked, _) => act(pool, parsed, asked), more);
 
-    /// <param name="read">What was asked for; a mistake in it is told before the LUN is opened.</param>
+    /// <param name="read">Parses the arguments. It runs first, so that mistakes are reported before the storage is opened.</param>
     static Command Verb<T>(
         string name, string what, Argument[] arguments, bool writes, Func<ParseResult, T> read, Func<IStoragePool, ParseResult, T, CancellationToken, Task> act, params Option[] more)
     {
@@ -388,10 +388,10 @@ static class VolumeVerbs
         return command;
     }
 
-    /// <summary>By the name that people know, and the uuid that is always right.</summary>
+    /// <summary>Names a volume in a message, by alias and UUID.</summary>
     static string Called(VolumeReply volume) => volume.Alias is { } alias ? $"'{alias}' ({volume.Volume})" : volume.Volume;
 
-    /// <summary>The same where the answer has no alias: by what was typed.</summary>
+    /// <summary>Like <see cref="Called"/>, for replies without an alias: uses the name that the user typed.</summary>
     static string Typed(ParseResult parsed, string volume) => parsed.GetValue(reference) is { } typed && !volume.StartsWith(typed, StringComparison.OrdinalIgnoreCase) ? $"'{typed}' ({volume})" : volume;
 
     static void Say<T>(ParseResult parsed, T reply, string sentence) => Output.Say(parsed.GetValue(json), reply, sentence);

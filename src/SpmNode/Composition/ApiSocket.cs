@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>The API for programs of this host: a socket at which the kernel says who asks.</summary>
+/// <summary>The API's Unix socket for local clients, whose user id the kernel reports.</summary>
 sealed class ApiSocket : IDisposable
 {
     const UnixFileMode Ours = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
@@ -27,7 +27,7 @@ sealed class ApiSocket : IDisposable
                 SocketGroup.LetThrough(Path.GetDirectoryName(draft)!);
             }
             Listener.Listen(512);
-            // The name appears when its permissions are set and somebody answers.
+            // Publish the socket only after its permissions are set and it is listening.
             File.Move(draft, path, overwrite: true);
         }
         catch
@@ -39,8 +39,8 @@ sealed class ApiSocket : IDisposable
 
     public Socket Listener { get; }
 
-    /// <returns>Null where none can be made: the node answers over TCP all the same.</returns>
-    /// <exception cref="Refusal">The group that was asked for cannot be given the socket.</exception>
+    /// <returns>Null if the socket cannot be created; the node is still reachable over TCP.</returns>
+    /// <exception cref="Refusal">A group was specified, and the socket cannot be made available to it.</exception>
     public static ApiSocket? Open(string path, string? group, ILogger log)
     {
         try
@@ -67,7 +67,7 @@ sealed class ApiSocket : IDisposable
         }
         catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
         {
-            // Its directory was removed, most likely. A name that is left behind does no harm: nobody answers there.
+            // The directory was probably removed. A leftover socket file is harmless, because nothing listens on it.
         }
         Listener.Dispose();
     }

@@ -5,17 +5,19 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>What the users of this machine may do: root and the node's own user everything, the administrators' group what operators may.</summary>
-/// <param name="isOpen">Over TCP everybody may do everything, from wherever.</param>
-/// <param name="isLoopbackOpen">Everybody on this machine may.</param>
-/// <param name="hasGroup">The node's own socket admits a group.</param>
+/// <summary>
+/// Assigns roles to local users: root and the node's own user are admins, and members of the --admin-group are operators.
+/// </summary>
+/// <param name="isOpen">Every TCP client has full access, from any address.</param>
+/// <param name="isLoopbackOpen">Every TCP client on this machine has full access.</param>
+/// <param name="hasGroup">The node's Unix socket is accessible to a group.</param>
 sealed class LocalCallers(bool isOpen, bool isLoopbackOpen, bool hasGroup, TimeProvider clock) : ICallers
 {
     const int MostLooks = 9;
 
     static readonly Caller elsewhere = new(Role.None, "a program on another machine");
 
-    /// <summary>Which user holds the other end of a TCP connection; null when that is not seen.</summary>
+    /// <summary>Returns the user id of a local TCP connection's client, or null if it is not found.</summary>
     public Func<IPEndPoint, IPEndPoint, uint?> OwnerOf { get; init; } = (client, server) => SocketOwner.OfTcp(client, server);
 
     public async ValueTask<Caller?> FindAsync(Socket connection)
@@ -35,7 +37,10 @@ sealed class LocalCallers(bool isOpen, bool isLoopbackOpen, bool hasGroup, TimeP
         }
     }
 
-    /// <summary>Looks again, 0.5 s in all: another node on this machine may ask for a guest's space, and must not be refused for a line that was missed.</summary>
+    /// <summary>
+    /// Retries for 0.5 s in total, because a read of the kernel's socket table can miss an entry. The client may be another node on this
+    /// machine, whose extend request must not be refused.
+    /// </summary>
     async ValueTask<uint?> OwnerAsync(IPEndPoint client, IPEndPoint server)
     {
         for (var look = 0; ; look++)
@@ -52,7 +57,7 @@ sealed class LocalCallers(bool isOpen, bool isLoopbackOpen, bool hasGroup, TimeP
         }
     }
 
-    /// <remarks>Whoever came through the local socket without being root was let in by its group.</remarks>
+    /// <remarks>Any other user who could connect to the Unix socket must be a member of its group.</remarks>
     Caller Of(uint user, bool isLocalSocket) => new(
         user == 0 || user == Native.geteuid() ? Role.Admin : isLocalSocket && hasGroup ? Role.Operator : Role.None, user == 0 ? "root" : $"user {user}");
 }

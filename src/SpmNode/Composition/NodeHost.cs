@@ -14,10 +14,13 @@ using OvirtSpm.SpmNode.Gateway;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>The process of a node: its API and its loops, started and stopped in the right order.</summary>
+/// <summary>The node process: starts and stops its API and background loops in the right order.</summary>
 static class NodeHost
 {
-    /// <summary>For answers that are on their way when the host id is given back; whoever waits for a task asks another node then.</summary>
+    /// <summary>
+    /// How long requests in progress may continue after the host id is released. A client that is waiting for a task then has to use
+    /// another node.
+    /// </summary>
     static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(30);
 
     /// <param name="find">Locates the node's domain.</param>
@@ -52,12 +55,12 @@ static class NodeHost
             }
             catch (Refusal refusal) when (refusal.IsHostIdTaken && taken.Add(options.HostId))
             {
-                // Two hosts that join a pool at once choose the same one: the lease on it decides.
+                // Two hosts that join simultaneously choose the same host id. The one that loses the lease tries another.
             }
         }
     }
 
-    /// <param name="taken">Host ids that this node does not choose.</param>
+    /// <param name="taken">Host ids to skip when choosing one.</param>
     static async Task<int> RunAsync(
         NodeOptions options, Func<DomainAddress, DomainPlace> find, HashSet<int> taken, ILogger log, CancellationToken stop)
     {
@@ -136,7 +139,7 @@ static class NodeHost
         }
     }
 
-    /// <returns>Null when there is a device to open, whatever is on it, or a directory with a domain.</returns>
+    /// <returns>Null if the device exists, regardless of its contents, or if the directory contains a domain.</returns>
     internal static string? WhyMissing(Func<DomainPlace> find)
     {
         try
@@ -150,7 +153,7 @@ static class NodeHost
         }
     }
 
-    /// <summary>R30: a twin process with the same state would look like this node to everybody.</summary>
+    /// <summary>R30: locks the state directory, because a second process using it would be indistinguishable from this node.</summary>
     static FileStream LockState(string state)
     {
         try
@@ -163,10 +166,10 @@ static class NodeHost
         }
     }
 
-    /// <summary>Bound before anything else, so that the address in the host record is the one that answers.</summary>
+    /// <summary>Binds the API port early, so that the host record contains the address that is really in use.</summary>
     /// <remarks>
-    /// Without ReuseAddress: .NET makes it SO_REUSEPORT, too, and then a second node on this address would get every other request
-    /// of the first. Binding over connections that are still closing works without it.
+    /// ReuseAddress is not set: .NET would also set SO_REUSEPORT, so a second node on this address would receive some of this node's
+    /// connections. Binding works without it even while old connections are still closing.
     /// </remarks>
     internal static Socket Listen(string address)
     {

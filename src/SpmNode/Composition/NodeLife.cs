@@ -3,12 +3,14 @@ using Microsoft.Extensions.Hosting;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>What a node does besides answering: it begins when the API answers, and ends while the API still does.</summary>
-/// <remarks>Whoever asks during a hand-over is told where to go; in <see cref="StopAsync"/> it would be too late for that.</remarks>
-/// <param name="announce">Done once the API answers, before anything else.</param>
-/// <param name="node">Until asked to stop; then it hands the role over and gives the host id back, however long that takes.</param>
-/// <param name="beside">What must go on until the node has ended.</param>
-/// <param name="patience">For clients whose requests last longer than the node.</param>
+/// <summary>Runs the node and its background loops. They start after the API is serving, and stop while it still is.</summary>
+/// <remarks>
+/// The API must be able to redirect clients during the final handover, so <see cref="StopAsync"/> would be too late for it.
+/// </remarks>
+/// <param name="announce">Called first, once the API is serving.</param>
+/// <param name="node">Runs the node until cancelled, then hands over the SPM role and releases the host id, without a time limit.</param>
+/// <param name="beside">Background loops that must run until the node has stopped.</param>
+/// <param name="patience">How long requests in progress may continue after the node has stopped.</param>
 sealed class NodeLife(
     Action announce, Func<CancellationToken, Task> node, IReadOnlyList<Func<CancellationToken, Task>> beside, TimeSpan patience) : IHostedLifecycleService, IDisposable
 {
@@ -17,8 +19,8 @@ sealed class NodeLife(
     readonly CancellationTokenSource ending = new(), ended = new(), cut = new();
     Task running = Task.CompletedTask, others = Task.CompletedTask;
 
-    /// <summary>Until a signal or the token asks to stop, or the node ends by itself; with its exception, if it has one.</summary>
-    /// <param name="host">Has this as a service, and no time limit of its own for its end.</param>
+    /// <summary>Runs until a signal or the token stops the node, or the node stops by itself. Rethrows the node's exception.</summary>
+    /// <param name="host">Must have this object as a hosted service, and no shutdown timeout of its own.</param>
     public async Task RunAsync(IHost host, CancellationToken stop)
     {
         var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
@@ -49,9 +51,9 @@ sealed class NodeLife(
         ending.Cancel();
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cut.CancelAfter(patience);
-        // R26: until here, a node that ends hands over, too.
+        // R26: stop the background loops only now, so that a suspend is still delayed during the final handover.
         ended.Cancel();
-        // A device that does not answer keeps what only looked at it, not the process.
+        // A background loop that is blocked on a hung device must not keep the process from exiting.
         await Task.WhenAny(others, Task.Delay(LookersPatience, CancellationToken.None));
     }
 

@@ -5,7 +5,7 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>What systemd is told of a node that it started with <c>Type=notify</c>. Nothing, when it did not.</summary>
+/// <summary>Reports the node's state to systemd if it runs as a <c>Type=notify</c> service; otherwise does nothing.</summary>
 sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
 {
     static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
@@ -48,9 +48,12 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
 
     public void Stopping() => Tell(ServiceState.Stopping);
 
-    /// <summary>At boot a service may be faster than its LUN, or than multipathd. A person who starts a node is told at once instead.</summary>
-    /// <param name="missing">What there is to wait for; null when there is nothing any more.</param>
-    /// <returns>False: it was stopped meanwhile.</returns>
+    /// <summary>
+    /// Under systemd, waits for the storage: at boot, the service may start before its LUN or multipathd is ready. A manually started node
+    /// fails immediately instead.
+    /// </summary>
+    /// <param name="missing">Describes what is still missing, or returns null once the storage is present.</param>
+    /// <returns>False if the wait was cancelled.</returns>
     public async Task<bool> AwaitAsync(Func<string?> missing, CancellationToken stop)
     {
         for (string? last = null; systemd.IsEnabled && missing() is { } now; last = now)
@@ -70,7 +73,7 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
         return true;
     }
 
-    /// <summary>Keeps the line that <c>systemctl status</c> shows.</summary>
+    /// <summary>Updates the status line that <c>systemctl status</c> shows.</summary>
     public async Task RunAsync(INodeService node, CancellationToken stop)
     {
         string? last = null;
@@ -85,7 +88,10 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
         }
     }
 
-    /// <summary>In a chroot or container the variable may be there without the socket: no reason to take a disk from a guest.</summary>
+    /// <summary>
+    /// Only warns on failure: in a chroot or container, NOTIFY_SOCKET may be set without a socket, and the node must keep serving its
+    /// guests.
+    /// </summary>
     void Tell(ServiceState state)
     {
         try

@@ -2,10 +2,12 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Composition;
 
-/// <summary>Gives back the memory that starting took: compiling needs far more than a node at rest, and nobody else asks for it back.</summary>
+/// <summary>
+/// Returns startup memory to the system. JIT compilation needs far more than an idle node, and nothing else would release it.
+/// </summary>
 static class StartupMemory
 {
-    /// <summary>Everything has been compiled by then that a node needs every second.</summary>
+    /// <summary>By this time, the code that a node runs routinely has been compiled.</summary>
     static readonly TimeSpan Settled = TimeSpan.FromSeconds(25);
 
     public static async Task GiveBackAsync(CancellationToken stop)
@@ -22,7 +24,7 @@ static class StartupMemory
         }
         catch (EntryPointNotFoundException)
         {
-            // Another C library gives back by itself.
+            // malloc_trim is specific to glibc; other C libraries release memory by themselves.
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.SpmNode.Domains;
 
-/// <summary>Finds the domain that has what a command names, or the one for its new volume.</summary>
+/// <summary>Chooses a command's domain: the one that has the named volume, guest or task, or the best one for a new volume.</summary>
 sealed class DomainChoice(TypedCommand command, DomainRoute route)
 {
     bool OnlyReads => command.Name is "volume info" or "volume check" or "volume measure" or "snapshot list" && !command.Has("--print");
@@ -15,7 +15,7 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
 
     static bool IsSilent(Refusal? failure) => failure is { Code: not (RefusalCode.NotFound or RefusalCode.Unsupported) };
 
-    /// <summary>The name may exist in a domain that did not respond, too.</summary>
+    /// <summary>Fails if a domain did not respond, because the name might also exist there.</summary>
     static void RefuseSilent<T>(IEnumerable<Answer<DomainNode, T>> answers, string what)
     {
         if (answers.FirstOrDefault(answer => IsSilent(answer.Failure)) is { Failure: { } why } silent)
@@ -49,7 +49,7 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
                 await (await Cli.RunningGuest.AtAsync(node, task)).TaskAsync(task));
             return answers.FirstOrDefault(answer => answer.Value is not null)?.Domain;
         }
-        // A guest that is watched by the wrong node would get no space in time.
+        // Do not guess: if the wrong domain's node watched the guest, its disks would not be extended in time.
         return command.Name is "guest watch" or "guest migrate" or "guest migrate-settle"
             ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
     }

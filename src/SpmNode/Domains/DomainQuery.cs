@@ -27,7 +27,7 @@ static class DomainQuery
         using var limit = new CancellationTokenSource();
         var (time, stop) = (timeout ?? Timeout, limit.Token);
         var answers = Task.WhenAll([.. domains.Select(AskOneAsync)]);
-        // Only now: this process's own start does not count against the nodes.
+        // Start the timeout only now, so that this process's startup time does not count against the nodes.
         limit.CancelAfter(time);
         return await answers;
 

@@ -2,7 +2,7 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.SpmNode.Domains;
 
-/// <summary>A domain as a command reaches it.</summary>
+/// <summary>A domain's name and the address of its node.</summary>
 /// <param name="Local">Null if it is reached through a gateway.</param>
 sealed record DomainNode(string Name, string Url, HostDomain? Local = null);
 

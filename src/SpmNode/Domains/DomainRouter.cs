@@ -2,11 +2,13 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Domains;
 
-/// <summary>Chooses the domain for a command, and runs it with that node's <c>--url</c>. So each command knows only one domain.</summary>
-/// <param name="invoke">Runs a command line as it is.</param>
+/// <summary>
+/// Chooses the domain for a command and runs the command with that node's <c>--url</c>, so that commands only ever deal with one domain.
+/// </summary>
+/// <param name="invoke">Runs a command line without routing it.</param>
 sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
 {
-    /// <summary>For these, <c>--domain</c> is always a location, or they find their domains themselves.</summary>
+    /// <summary>Commands for which <c>--domain</c> is always a location, or that find their domains themselves.</summary>
     static readonly string[] unrouted =
         ["init", "join", "node", "demo", "domain create", "domain attach", "domain list", "domain drain", "libvirt hook"];
 
@@ -63,7 +65,10 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
         return await invoke(command.At(route.Chosen!));
     }
 
-    /// <summary>A path that exists stays a path, unless it leads to the domain of that name.</summary>
+    /// <summary>
+    /// Whether the argument is a domain name. An existing path is treated as a path, unless it is the location of the domain with that
+    /// name.
+    /// </summary>
     static bool IsName(string? given, HostDomains host) => given is not null && HostDomains.IsName(HostDomains.Normalize(given))
         && (host.HasGateway && host.Find(given) is { } domain && IsAt(domain, given) || !Path.Exists(given));
 
@@ -71,7 +76,10 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
         !command.Takes("--url") || command.Has("--io-timeout") || command.Has("--watchdog-timeout")
         || command.Name == "volume export" && command.Has("--read-only");
 
-    /// <summary>A change of a domain that is given by its location goes to its node, which would otherwise refuse it.</summary>
+    /// <summary>
+    /// Finds the running local node of a domain that was given by location. A change is sent to that node, because an offline command would
+    /// fail while an SPM is alive.
+    /// </summary>
     static HostDomain? ServedBy(TypedCommand command, HostDomains host) =>
         !IsOffline(command) && command.Takes("--wait") && !command.Takes("--to-domain") && command.Value("--domain") is [_, ..] given
             ? host.All.FirstOrDefault(domain => IsAt(domain, given) && domain.IsRunning) : null;

@@ -21,7 +21,7 @@ static class EveryDomain
             "status" => await DomainList.PrintStatusAsync(route, command.Value("--on"), command.Has("--json")),
             "volume list" or "disk list" or "template list" or "host list" or "guest list" or "task list" or "events"
                 when !command.Has("--follow") => Print(command, await DomainQuery.AskAsync(route.All, (domain, _) => RunAsync(domain))),
-            // It has time limits of its own.
+            // The checks have their own timeouts.
             "doctor" when !command.Has("--config") =>
                 Print(command, await DomainQuery.AskAsync(route.All, (domain, _) => RunAsync(domain), Timeout.InfiniteTimeSpan)),
             "host maintenance" or "host prefer" or "host confirm-dead" or "host forget" or "host rekey" or "libvirt setup" =>
@@ -31,7 +31,7 @@ static class EveryDomain
         };
     }
 
-    /// <summary>For the domains that respond. One after the other, because a command may prompt.</summary>
+    /// <summary>Runs the command for each responding domain, sequentially because it may prompt.</summary>
     static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(
         DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal = false)
     {
@@ -62,7 +62,7 @@ static class EveryDomain
         }
         if (results.Exists(one => one.Output.Report is not null))
         {
-            // What concerns the host is found once per domain, and printed once.
+            // Every domain reports the findings about the host itself; print them only once.
             var findings = results.SelectMany(one => (one.Output.Report?.Findings ?? []).Select(finding => (one.Name, Finding: finding)))
                 .GroupBy(one => one.Finding, one => one.Name).Select(same => same.Count() >= results.Count
                     ? same.Key : same.Key with { Place = $"{string.Join(", ", same)}: {same.Key.Place}" }).ToList();
@@ -72,14 +72,16 @@ static class EveryDomain
         {
             PrintJson(results.FindAll(one => one.Output.Json is not null).ConvertAll(one => (one.Name, one.Output.Json!)));
         }
-        // A domain need not have every host, nor every kind of list.
+        // Ignore "not found" and "unsupported" if another domain succeeded: not every domain has every host or supports every list.
         var failed = answers.Where(one => one.Failure is { } why
             && (results is [] || why.Code is not (RefusalCode.NotFound or RefusalCode.Unsupported))).ToList();
         return failed.Select(one => Failures.Tell($"domain '{one.Domain.Name}': {one.Failure!.Message}", $"{one.Failure.Code}"))
             .Concat(answers.Select(one => one.Value?.ExitCode ?? 0)).Max();
     }
 
-    /// <summary>Keeps the form that one domain has: lists are joined, and an object lists all replies in <c>domains</c>.</summary>
+    /// <summary>
+    /// Preserves the JSON shape of a single domain: lists are concatenated, and an object gets all replies in <c>domains</c>.
+    /// </summary>
     static void PrintJson(List<(string Name, object Reply)> replies)
     {
         static string Named(string domain, object item) =>

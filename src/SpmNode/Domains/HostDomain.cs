@@ -1,11 +1,11 @@
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>A domain that this host has settings for.</summary>
-/// <param name="File">The settings of its node.</param>
-/// <param name="Problem">Why they cannot be read; the options are then a guess.</param>
+/// <param name="File">The path of its node's settings file.</param>
+/// <param name="Problem">Why that file cannot be read; the options are then a guess.</param>
 sealed record HostDomain(string Name, string File, NodeOptions Options, string? Problem = null)
 {
-    /// <summary>What the node advertises if it leaves its port to the gateway; null if it listens itself.</summary>
+    /// <summary>The node's advertised address if it is behind the gateway's port; null if it listens itself.</summary>
     public NodeAddress? SharedAddress { get; init; }
 
     public string Url => LocalSocket.AddressOf(SocketPlace.OfApi(Options.State));
@@ -18,6 +18,6 @@ sealed record HostDomain(string Name, string File, NodeOptions Options, string? 
     /// <summary>The link through which <c>spm-local@.service</c> finds the settings; null for other units.</summary>
     public string? UnitFile => Options.State == LocalStateOf(Name) ? Path.Combine(HostDomains.Folder, $"{Name}.json") : null;
 
-    /// <summary>As in <c>spm-local@.service</c>.</summary>
+    /// <summary>The state directory, which must match <c>spm-local@.service</c>.</summary>
     public static string LocalStateOf(string name) => $"{NodeOptions.DefaultState}-{name}";
 }

@@ -44,13 +44,13 @@ sealed partial class HostDomains
     public static Refusal Unknown(string name, IEnumerable<string> known) =>
         Refusal.NotFound($"no domain '{name}' is attached. The host has: {string.Join(", ", known)}.");
 
-    /// <param name="name">Or the UUID of an attached domain.</param>
+    /// <param name="name">A domain's name or UUID.</param>
     public HostDomain? Find(string name) =>
         All.FirstOrDefault(domain => domain.Name == Normalize(name) || domain.Options.Uuid == Normalize(name));
 
     public HostDomain Get(string name) => Find(name) ?? throw Unknown(name, All.Select(domain => domain.Name));
 
-    /// <returns>The entry of a starting node; null unless it works with a gateway.</returns>
+    /// <returns>The domain of a starting node, or null if the node is not behind a gateway.</returns>
     public HostDomain? Of(NodeOptions node) => HasGateway ? All.FirstOrDefault(domain => domain.Options.State == node.State) : null;
 
     static HostDomain Load(string name)

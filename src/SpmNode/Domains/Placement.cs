@@ -2,7 +2,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.SpmNode.Domains;
 
-/// <summary>What decides whether a domain gets a new disk.</summary>
+/// <summary>The properties of a domain that determine where a new disk is placed.</summary>
 /// <param name="RoomBytes">Free space above the reserve.</param>
 /// <param name="Hosts">The names of the hosts whose node runs.</param>
 /// <param name="ExtentBytes">Null unless the domain is on LUNs.</param>
@@ -39,7 +39,10 @@ sealed record Placement(
         return chosen;
     }
 
-    /// <summary>A domain that fewer hosts have attached would restrict where the guest can run, so that counts before space.</summary>
+    /// <summary>
+    /// Ranks by preference, then number of hosts, then free space: a domain that fewer hosts have attached restricts where the guest can
+    /// run.
+    /// </summary>
     public static Placement? Choose(IEnumerable<Placement> domains, IReadOnlyList<DomainNode> preferred, long bytes = 1, int slots = 1) =>
         domains.Where(one => one.IsOpen && (one.IsShared || preferred.Contains(one.Node)))
             .Where(one => one.RoomBytes >= bytes && one.FreeSlots >= slots)

@@ -6,7 +6,7 @@ namespace OvirtSpm.SpmNode.Domains;
 /// <summary>A parsed command line whose options can be replaced.</summary>
 sealed record TypedCommand(ParseResult Parsed, string[] Words)
 {
-    /// <summary>Without <c>spm</c>, such as <c>volume list</c>.</summary>
+    /// <summary>The command's name without <c>spm</c>, such as <c>volume list</c>.</summary>
     public string Name => Parsed.CommandResult is { Parent: CommandResult { Parent: not null } group } verb
         ? $"{group.Command.Name} {verb.Command.Name}" : Parsed.CommandResult.Command.Name;
 

@@ -37,7 +37,7 @@ static class GatewayHost
         log.Say($"gateway of {string.Join(", ", nodes.Domains.All.Select(domain => domain.Name))} at {listener.LocalEndPoint}");
         new ServiceStatus(new SystemdNotifier(), log).Ready();
         var (serving, refreshing) = (app.WaitForShutdownAsync(stop), access.RunAsync(app.Lifetime.ApplicationStopping));
-        // Without refreshes, revoked tokens would stay valid.
+        // Exit if the refresh loop fails, or revoked tokens would stay valid.
         await Task.WhenAny(serving, refreshing);
         await (refreshing.IsFaulted ? refreshing : serving);
     }
@@ -57,7 +57,7 @@ static class GatewayHost
             });
             kestrel.Limits.MaxRequestBodySize = ApiServer.LargestRequestBytes;
         });
-        // Other hosts keep their connections open, and repeat a request that is cut off.
+        // Shut down quickly: other hosts keep their connections open indefinitely, and retry an interrupted request.
         builder.Services.AddRouting().Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(1));
         var app = builder.Build();
         app.Use(new Audit(audit, history: null, TimeProvider.System).WatchAsync);

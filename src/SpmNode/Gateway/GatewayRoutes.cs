@@ -41,7 +41,7 @@ static class GatewayRoutes
             (HttpContext http) => RelayAsync(http, nodes, access));
     }
 
-    /// <summary>The web UI's stream has no end, so a revoked token has to end it.</summary>
+    /// <summary>Rechecks the token during a GET, so that revoking it terminates the web UI's endless event stream.</summary>
     static async Task RelayAsync(HttpContext http, NodeLinks nodes, HomeAccess access)
     {
         var relaying = nodes.RelayAsync(http);

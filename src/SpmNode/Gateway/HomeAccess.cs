@@ -8,7 +8,7 @@ using OvirtSpm.SpmNode.Domains;
 namespace OvirtSpm.SpmNode.Gateway;
 
 /// <summary>The home domain's tokens and CA. A copy on this host keeps them valid while that domain hangs.</summary>
-/// <param name="names">For this host's certificate.</param>
+/// <param name="names">The names to include in this host's certificate.</param>
 sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollection<string>> names, ILogger log) : IRemoteAuth
 {
     static readonly TimeSpan RefreshEvery = TimeSpan.FromSeconds(3), GuessPause = TimeSpan.FromMilliseconds(200);
@@ -35,7 +35,7 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
     {
         if (Match(token) is null)
         {
-            // It may have been created just now.
+            // The token may be newer than the copy, so refresh it.
             var refreshed = nextRefresh.Task;
             _ = wanted.CurrentCount == 0 ? wanted.Release() : 0;
             await Task.WhenAny(refreshed, Task.Delay(DomainQuery.Timeout));
@@ -55,7 +55,7 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
         }
     }
 
-    /// <remarks>A request has no time limit, so that hanging storage has only one of them waiting.</remarks>
+    /// <remarks>Requests have no timeout, so that they do not pile up while the storage hangs.</remarks>
     public async Task RunAsync(CancellationToken stop)
     {
         for (var warned = ""; ;)
@@ -86,7 +86,7 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
     void Use(string? text)
     {
         var now = DateTimeOffset.UtcNow;
-        // Signed daily, because the names and addresses of a host change.
+        // The host certificate is reissued daily, because the host's names and addresses can change.
         if (text is null || text == saved && known?.Day == now.Date
             || JsonSerializer.Deserialize<AccessCopy>(text, WireJson.Options) is not { Key: { }, Certificate: { }, Grants: { } } copy)
         {
@@ -96,7 +96,7 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
         known = new Known(copy, authority.Reply, authority.Sign(names(), now), now.Date);
         if (text != saved)
         {
-            // Even on a full disk, a restart must not bring a revoked token back.
+            // Delete first: if the write fails on a full disk, a restart must not bring a revoked token back.
             File.Delete(file);
             PrivateFile.Write(file, text);
             saved = text;

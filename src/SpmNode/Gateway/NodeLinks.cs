@@ -13,7 +13,7 @@ sealed class NodeLinks : IDisposable
     /// <summary>The caller of the gateway's own requests.</summary>
     public static readonly Caller Gateway = new(Role.Admin, "the gateway");
 
-    /// <summary>A route that is open to all, or to every local user, has not identified its caller.</summary>
+    /// <summary>The caller for routes that identify none, because they are open to all clients or all local users.</summary>
     static readonly Caller Unidentified = new(Role.Metrics, "an unidentified client");
 
     readonly ConcurrentDictionary<string, HttpMessageInvoker> clients = [];

@@ -9,8 +9,13 @@ using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Gateway;
 
-/// <summary>Passes the TLS connections of other hosts to a node unopened, so each domain still authenticates its own hosts.</summary>
-/// <remarks>The server name is searched for, not parsed. A wrong match gains nothing: the node trusts no such connection.</remarks>
+/// <summary>
+/// Forwards other hosts' TLS connections to a node without terminating them, so each domain still authenticates its own hosts.
+/// </summary>
+/// <remarks>
+/// The server name is found by searching the ClientHello, not by parsing it. A false match is harmless, because the node authenticates the
+/// connection itself.
+/// </remarks>
 sealed partial class Passthrough(NodeLinks nodes)
 {
     /// <summary>RFC 8446, 5.1: type, version, and a 16-bit length.</summary>

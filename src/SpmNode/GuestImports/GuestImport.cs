@@ -22,7 +22,9 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
     readonly RequestIds ids = new(0, Guid.NewGuid());
     readonly string uuid = $"{guest.Uuid}";
 
-    /// <summary>It includes the host, because another one may have a definition of the same guest.</summary>
+    /// <summary>
+    /// The suffix of the temporary aliases. It depends on the host, because another host may have a definition of the same guest.
+    /// </summary>
     readonly string suffix =
         ".importing-" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Environment.MachineName} {guest.Uuid}")))[..12];
 
@@ -90,7 +92,9 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         return disks;
     }
 
-    /// <summary>Each of them refers to the old files, and would bring them back.</summary>
+    /// <summary>
+    /// Refuses a guest with a managed save, snapshots or checkpoints: they refer to the old files, and would bring them back into use.
+    /// </summary>
     async Task RefuseOldStatesAsync()
     {
         if (await Virsh.HasManagedSaveAsync(guest.Uuid))
@@ -149,7 +153,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
 
     async Task CopyAsync(List<LocalDisk> disks, Dictionary<string, string> volumes, IProgress<double> progress)
     {
-        // libvirt appends to the log at each start. A device has no reliable modification time.
+        // Include the guest's log, to which libvirt appends at each start, because a device has no reliable modification time.
         List<DateTime> Times() => [.. disks.Select(disk => disk.Path).Append($"/var/log/libvirt/qemu/{guest.Name}.log")
             .Select(path => File.GetLastWriteTimeUtc(path))];
         var before = Times();
@@ -166,10 +170,10 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         await node.ImportAsync(new ImportDisksRequest(uuid, "define", volumes));
     }
 
-    /// <summary>Names the copies that the guest uses, and deletes the others.</summary>
+    /// <summary>Gives the copies that the guest uses their final aliases, and deletes the others.</summary>
     async Task<List<ImportedDisk>> SettleAsync(List<LocalDisk> disks)
     {
-        // A switch that an interrupted command has requested completes first.
+        // First wait for any switch that an interrupted command has requested.
         await node.ImportAsync(new ImportDisksRequest(uuid, "wait", new Dictionary<string, string>()));
         var (all, domain, stored) =
             (await node.AskAsync(new ListVolumesRequest()), await ReadAsync(), await Virsh.DefinitionAsync(guest.Uuid));
@@ -190,7 +194,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
             var alias = Enumerable.Range(1, all.Count + 1).Select(number => AliasOf(target) + (number > 1 ? $"-{number}" : ""))
                 .First(name => all.All(other => other.Alias != name));
             await node.AskAsync(new VolumeChange.Describe(alias) { Volume = copy.Volume });
-            // The path in the definition follows the alias.
+            // Repeat the step, because the path in the definition depends on the alias.
             await node.ImportAsync(step);
             imported.Add(new ImportedDisk(target, copy.Volume, alias, disks.Find(disk => disk.Target == target)?.Path));
         }
@@ -209,7 +213,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         }
         catch (Refusal busy) when (busy.Code == RefusalCode.Conflict)
         {
-            // The qemu-img of a killed import runs on.
+            // The qemu-img process of a killed import may still have the copy open.
             Notes.Add(note);
         }
     }

@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.GuestImports;
 
 /// <summary>A writable disk of a libvirt guest that is a file or a device of its host.</summary>
 /// <param name="Image">Its chain for qemu-img, with the formats that the definition states.</param>
-/// <param name="NeededBytes">What a thin copy occupies.</param>
+/// <param name="NeededBytes">The space that a thin copy needs.</param>
 sealed partial record LocalDisk(string Target, string Path, string Image, long SizeBytes, long NeededBytes)
 {
     /// <summary>Whether a layer is a volume of any storage domain: a permanent path, or what 'spm volume activate' prints.</summary>
@@ -55,8 +55,8 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
         (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) is var real
         && real.StartsWith("/dev/", StringComparison.Ordinal) && new FileInfo(real).Length == 0;
 
-    /// <summary>qemu-img locks the source, so the guest cannot start meanwhile.</summary>
-    /// <param name="uri">Of a new, empty qcow2 image.</param>
+    /// <summary>Copies the disk. qemu-img locks the source, so the guest cannot start meanwhile.</summary>
+    /// <param name="uri">The URI of the target, a new and empty qcow2 image.</param>
     public async Task CopyAsync(string uri, Action<double> report, CancellationToken stop)
     {
         using var tool = ProcessRunner.Start(

@@ -31,7 +31,9 @@ sealed partial record Checksum(string Hex)
     }
 
     /// <summary>Reads the GNU, BSD and OVF formats, or a digest alone. Other lines, such as a signature, are ignored.</summary>
-    /// <param name="acceptsOnlyEntry">A list of one file may have a build's name, while the image has a permanent one.</param>
+    /// <param name="acceptsOnlyEntry">
+    /// If the list has only one file, accept it under any name: it may be listed under a build's name, while the URL has a permanent one.
+    /// </param>
     public static async Task<Checksum?> FindAsync(Stream list, string file, CancellationToken stop, bool acceptsOnlyEntry = false)
     {
         var bytes = new byte[LongestListBytes];

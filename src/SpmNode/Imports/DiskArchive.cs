@@ -59,7 +59,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         }
     }
 
-    /// <remarks>With GNU tar: cloud images are stored as sparse members, which .NET cannot read.</remarks>
+    /// <remarks>Uses GNU tar, because cloud images are stored as sparse members, which .NET cannot read.</remarks>
     async Task UntarAsync(Stream archive, SparseFile disk, string listing)
     {
         Task RunAsync(SparseFile output, int pass, params string[] options)

@@ -5,7 +5,7 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Imports;
 
-/// <summary>Reads a file while it is appended to. A read waits for its bytes, and fails as the writer does.</summary>
+/// <summary>Reads a file while it is being appended to. A read waits for its bytes, and fails if the writer fails.</summary>
 sealed class GrowingFile(SafeFileHandle file) : IImageArea
 {
     readonly Lock gate = new();
@@ -13,10 +13,10 @@ sealed class GrowingFile(SafeFileHandle file) : IImageArea
     TaskCompletionSource grown = New();
     long length;
 
-    /// <summary>Not known yet. Behind its end, the complete file reads as zeros.</summary>
+    /// <summary>An upper bound, because the final size is unknown. Beyond its end, the complete file reads as zeros.</summary>
     public long SizeBytes => 2 * DomainLimits.LargestDiskBytes;
 
-    /// <summary>Completes as the writer does.</summary>
+    /// <summary>Completes with the writer's outcome.</summary>
     public Task Ended => ended.Task;
 
     public void Grow(long lengthBytes)

@@ -32,7 +32,10 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
     /// <summary>The local file was modified after its checksum was compared.</summary>
     public bool HasChanged => verified?.HasChanged == true;
 
-    /// <summary>A local disk is unpacked only if its name says so: a guest may have written any first bytes.</summary>
+    /// <summary>
+    /// A local file is unpacked only if its extension or declared format indicates it, because a guest controls the first bytes of a raw
+    /// disk.
+    /// </summary>
     /// <remarks>A tree is unpacked by its domain.</remarks>
     public bool MayBeCompressed => format != "tree" && (address is not null || File.Exists(name) && (format == "ova"
         || Path.GetExtension(name).ToLowerInvariant()
@@ -51,7 +54,7 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
         }
         await using var download = new WebDownload(address, isVerified: checksum is not null);
         await download.OpenAsync(stop);
-        // A server may mislabel an image; a checksum settles that.
+        // A server may mislabel an image as a web page, so with a checksum, let the checksum decide.
         if (download.IsWebPage && checksum is null)
         {
             throw Refusal.Conflict($"{name} is a web page, not a disk image. Use the address of the file itself, one that needs no login.");
@@ -75,7 +78,7 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
     async Task<string> ReadFileAsync(string path, Checksum? checksum, CancellationToken stop)
     {
         await using var source = File.OpenRead(path);
-        // A pipe can be read only once, and a node reads a tree later.
+        // Always copy a pipe, which can be read only once, and a tree, which the node reads later.
         verified = source.CanSeek && format != "tree" ? ImageFile.Open(path) : null;
         var isCopied = verified is null || MayBeCompressed && await Packing.OfAsync(verified) is not null;
         return await WithProgressAsync(isCopied ? "unpacking" : "verifying", source.CanSeek ? source.Length : 0, async report =>
@@ -146,7 +149,7 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
         var writing = unpacking.WriteAsync(image, MayBeCompressed);
         try
         {
-            // Not during the download: an upload that is open for an hour would not survive a handover.
+            // Start the upload only after the download: one that stayed open for an hour could be lost to an SPM handover.
             if (await Task.WhenAny(fetching, writing) == fetching && fetching.IsCompletedSuccessfully
                 && await ArrivingAsync(packed, image.Reader) is { } early)
             {

@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps.Images;
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>Creates a volume from an image. Through a node, the upload runs while the image is still being unpacked.</summary>
-/// <param name="place">A domain without a node, or null.</param>
+/// <param name="place">The domain for an offline import; null to import through a node.</param>
 sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
 {
     public async Task<VolumeReply> RunAsync(StagedImage image, CreateVolumeRequest request, CancellationToken stop)
@@ -29,7 +29,7 @@ sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
         }
         catch (Refusal) when (opening.IsCompletedSuccessfully)
         {
-            // A file that became shorter meanwhile fails like a disk that cannot be read.
+            // A file that was truncated meanwhile causes a read error, so report the modification instead.
             (await opening).RequireUnchanged();
             throw;
         }
@@ -49,7 +49,7 @@ sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
         await using var pool = CommandPorts.OpenRemoteTransfer(url!);
         IProgress<double>? bar = null;
         var importing = pool.ImportAsync(request, image, opening, new Progress<double>(done => bar?.Report(done)), stop);
-        // The terminal has room for one bar, and the image has it until it is unpacked.
+        // Only one progress bar can be shown, so the upload's bar starts after the image is unpacked.
         return await Task.WhenAny(importing, opening) == importing ? await importing
             : await TerminalProgress.RunAsync("importing", quiet, progress =>
             {

@@ -16,7 +16,7 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
 
     public static List<OvfDisk> AllOf(Stream descriptor)
     {
-        // The byte order mark decides: editors change the encoding without changing the declaration.
+        // Let the byte order mark determine the encoding: editors change it without updating the XML declaration.
         using var reader = XmlReader.Create(new StreamReader(descriptor), new() { MaxCharactersInDocument = LongestDescriptor });
         var elements = XDocument.Load(reader).Descendants().ToLookup(element => element.Name.LocalName);
         var (byId, byHref) = (elements["File"].ToLookup(one => Value(one, "id")), elements["File"].ToLookup(one => Value(one, "href")));

@@ -5,7 +5,9 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Imports;
 
-/// <summary>A temporary copy of an image, with holes for zeros. It outgrows neither its disk's size nor its file system.</summary>
+/// <summary>
+/// A sparse temporary copy of an image. Appending fails if the file would exceed about twice the disk's size, or fill its file system.
+/// </summary>
 /// <param name="statedBytes">The disk's size according to the user; 0 to take it from the image.</param>
 sealed class SparseFile(string path, string name, long statedBytes) : IDisposable
 {
@@ -13,7 +15,7 @@ sealed class SparseFile(string path, string name, long statedBytes) : IDisposabl
 
     const int HoleBytes = 64 << 10;
 
-    /// <summary>Left free in the file system, and allowed for the metadata of a small image.</summary>
+    /// <summary>The space to leave free in the file system, and the size allowance for a small image's metadata.</summary>
     const long MarginBytes = 256 << 20;
 
     readonly SafeFileHandle file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite);

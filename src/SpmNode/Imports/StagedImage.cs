@@ -7,7 +7,7 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Imports;
 
-/// <summary>Opens and checks the image that a command names. No volume is complete before that has succeeded.</summary>
+/// <summary>Fetches, unpacks and validates the image that a command names. No import completes before this has succeeded.</summary>
 /// <param name="typed">A path or a web address.</param>
 /// <param name="sizeBytes">From <c>--size</c>, or 0.</param>
 sealed class StagedImage(ParseResult parsed, string typed, string format, long sizeBytes, bool quiet) : IDisposable
@@ -30,7 +30,7 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
     /// <summary>Completes during <see cref="OpenAsync"/> if the image can be read while it is unpacked; otherwise never.</summary>
     public Task<ArrivingImage> Arriving => fetch.Arriving;
 
-    /// <summary>A VHD is 'vpc' to QEMU.</summary>
+    /// <summary>Parses a --format value. QEMU's name for VHD is 'vpc'.</summary>
     public static DiskFormat Declared(string word) => word == "vhd" ? DiskFormat.Vpc : Enum.Parse<DiskFormat>(word, ignoreCase: true);
 
     public static void WarnOf(ImageSource source)
@@ -56,7 +56,7 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
             source.Dispose();
             throw Refusal.Conflict($"{name} was modified while it was read. Stop the program that writes it, then import it again.");
         }
-        // The user has never seen this file, so a warning is not enough.
+        // Refuse rather than warn: the user may never have seen the unpacked file.
         if (IsNeeded && await SourceHeader.WhyNotRawAsync(source.File, declared) is { } why)
         {
             source.Dispose();

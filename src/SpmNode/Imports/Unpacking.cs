@@ -20,7 +20,7 @@ sealed partial class Unpacking(Stream source, string name, Checksum? checksum, A
     /// <summary>Known once the stream has been written.</summary>
     public bool IsCompressed { get; private set; }
 
-    /// <param name="mayBeCompressed">False for a raw disk, whose guest may have written any first bytes.</param>
+    /// <param name="mayBeCompressed">False to disable detection, as for a raw disk, whose first bytes are controlled by its guest.</param>
     public Task WriteAsync(SparseFile target, bool mayBeCompressed) => WriteAsync(target, () => mayBeCompressed ? Packing.Of(piece) : null);
 
     /// <summary>Writes the output of a program that reads the stream.</summary>
@@ -117,7 +117,7 @@ sealed partial class Unpacking(Stream source, string name, Checksum? checksum, A
         }
     }
 
-    /// <summary>That warning, and no other message.</summary>
+    /// <summary>Matches the trailing-garbage warning only if it is the tool's sole message.</summary>
     [GeneratedRegex("^[^;]*trailing garbage[^;]*ignored$")]
     private static partial Regex TrailerWarning();
 
@@ -134,7 +134,8 @@ sealed partial class Unpacking(Stream source, string name, Checksum? checksum, A
             }
             else if (canBatch && length < PipeBuffer.LargestBytes / 4)
             {
-                // A reader that waits on the pipe must be woken for each write, at the expense of the tool, which is the bottleneck.
+                // Sleep instead of blocking on the pipe: waking a blocked reader for every write would slow the tool, which is the
+                // bottleneck.
                 Thread.Sleep(1);
             }
         }

@@ -41,10 +41,10 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
     public string? ContentEncoding => response?.Content.Headers.ContentEncoding.Select(coding => coding.ToLowerInvariant())
         .FirstOrDefault(coding => coding is "gzip" or "x-gzip" or "zstd" or "br" or "deflate" or "compress");
 
-    /// <summary>The end of the file cannot be told from a lost connection.</summary>
+    /// <summary>Whether the end of the file is indistinguishable from a lost connection.</summary>
     public bool IsOpenEnded => SizeBytes is null && response?.Headers.TransferEncodingChunked != true;
 
-    /// <summary>Without the password and the query, which may be a signature.</summary>
+    /// <summary>The URL without its credentials and its query, which may contain a signature.</summary>
     public static string NameOf(Uri web) => web.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
 
     /// <summary>Removes the credentials from the addresses in a text.</summary>
@@ -110,7 +110,7 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
         return count;
     }
 
-    /// <remarks>Always from the original address: the target of a redirect may have expired.</remarks>
+    /// <remarks>Always starts at the original address, because the target of an earlier redirect may have expired.</remarks>
     async Task<(HttpResponseMessage Response, Uri From)> FollowRedirectsAsync(CancellationToken stop)
     {
         var target = address;
@@ -185,7 +185,7 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
     [GeneratedRegex("(?<=://).*@")]
     private static partial Regex Login();
 
-    /// <summary>The server sends the whole file again. Its beginning must be what has been received.</summary>
+    /// <summary>Skips the part already received when the server resends the whole file, and verifies that it is unchanged.</summary>
     async Task SkipReceivedAsync(Stream stream, CancellationTokenSource silence)
     {
         using var again = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.SpmNode.Manual;
 
-/// <summary>Completion for bash: a table of words, so that the program is started only for names.</summary>
+/// <summary>Generates the bash completion. Commands and options are in a static table; the program is run only to complete names.</summary>
 static class BashCompletion
 {
     public static string Of(Command root)
@@ -50,7 +50,7 @@ static class BashCompletion
             """;
     }
 
-    /// <summary>Behind an option: its words, or nothing, for which bash offers files.</summary>
+    /// <summary>Generates the cases for option values: fixed choices, names, or nothing, in which case bash offers files.</summary>
     static string Values(IEnumerable<Verb> verbs)
     {
         var lines = new StringBuilder();

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.SpmNode.Manual;
 
-/// <summary>Completion for fish, with what each word means.</summary>
+/// <summary>Generates the fish completion, with descriptions.</summary>
 static class FishCompletion
 {
     const string Names = $"-a '(__{Verb.Program}_names)'";

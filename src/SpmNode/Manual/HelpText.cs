@@ -2,17 +2,17 @@ using System.CommandLine;
 
 namespace OvirtSpm.SpmNode.Manual;
 
-/// <summary>What <c>--help</c> prints, taken apart.</summary>
-/// <param name="Sections">By their headings: <c>Usage</c>, <c>Options</c>.</param>
+/// <summary>The parsed output of <c>--help</c>.</summary>
+/// <param name="Sections">The lines under each heading, such as <c>Usage</c> or <c>Options</c>.</param>
 sealed record HelpText(IReadOnlyDictionary<string, IReadOnlyList<HelpText.Line>> Sections)
 {
     /// <param name="Term">The left column, or the whole line.</param>
-    /// <param name="Text">The right one; empty where there is none.</param>
+    /// <param name="Text">The right column, or an empty string.</param>
     public sealed record Line(string Term, string Text);
 
     public IReadOnlyList<Line> this[string heading] => Sections.GetValueOrDefault(heading, []);
 
-    /// <param name="root">The program, which has to read its own command line for that.</param>
+    /// <param name="root">The root command, which is invoked with <c>--help</c> to produce the text.</param>
     public static HelpText Of(Command root, Verb verb)
     {
         using var printed = new StringWriter();

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.SpmNode.Manual;
 
-/// <summary>The manual page of a command, in the language of man(7), with the words of its <c>--help</c>.</summary>
+/// <summary>Generates a command's man(7) page from its <c>--help</c> text.</summary>
 static class ManualPage
 {
     const string Files = """
@@ -74,7 +74,7 @@ static class ManualPage
     /// <summary>For apropos, which shows one line.</summary>
     static string FirstSentence(string text) => text.Split(". ")[0].TrimEnd('.');
 
-    /// <remarks>A line that begins with a dot or an apostrophe would be an instruction.</remarks>
+    /// <remarks>roff treats a line that starts with a dot or an apostrophe as a request.</remarks>
     static string Escaped(string text)
     {
         var safe = text.Replace("\\", "\\e", StringComparison.Ordinal).Replace("-", "\\-", StringComparison.Ordinal).Replace("'", "\\(aq", StringComparison.Ordinal);

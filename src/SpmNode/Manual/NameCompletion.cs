@@ -29,7 +29,7 @@ static class NameCompletion
             var typed = Array.ConvertAll(parsed.GetValue(words)!, word => word.Trim('\'', '"'));
             var names = Task.Run(() => NamesAsync(root(typed[0]).Parse([.. typed, Cursor])), stop);
             await Task.WhenAny(names, Task.Delay(Timeout, stop));
-            // A key press gets names or nothing; the command itself will report what is wrong.
+            // Completion never prints errors; the command will report them when it is run.
             foreach (var name in names.IsCompletedSuccessfully ? (await names).Distinct().Where(name => !name.Any(char.IsControl)) : [])
             {
                 Console.Out.WriteLine(name);

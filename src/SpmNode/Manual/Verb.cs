@@ -4,13 +4,13 @@ using System.CommandLine.Help;
 
 namespace OvirtSpm.SpmNode.Manual;
 
-/// <summary>A command with its words: <c>spm volume create</c>.</summary>
+/// <summary>A command and its full name, such as <c>spm volume create</c>.</summary>
 sealed record Verb(string Name, Command Command)
 {
-    /// <summary>As people type it; the root command is called as the file that runs.</summary>
+    /// <summary>The program's name as users type it. The root command's own name depends on the executable file.</summary>
     public const string Program = "spm";
 
-    /// <summary>The root first, each group before its commands.</summary>
+    /// <summary>Lists all visible commands, each before its subcommands.</summary>
     public static IEnumerable<Verb> All(Command root) => Below(Program, root);
 
     public IEnumerable<Option> Options => Command.Options.Where(option => !option.Hidden);
@@ -21,10 +21,10 @@ sealed record Verb(string Name, Command Command)
     public static bool TakesValue(Option option) =>
         option is not (HelpOption or VersionOption) && option.ValueType != typeof(bool) && option.ValueType != typeof(bool?) && option.Arity.MaximumNumberOfValues > 0;
 
-    /// <remarks>Without <c>/?</c>, which Linux does not know.</remarks>
+    /// <remarks>Omits Windows-style aliases such as <c>/?</c>.</remarks>
     public static IEnumerable<string> NamesOf(Option option) => option.Aliases.Prepend(option.Name).Distinct().Where(name => name.StartsWith('-'));
 
-    /// <summary>The words that it takes and no others; none for one that takes any.</summary>
+    /// <summary>The fixed set of accepted values; empty if any value is accepted.</summary>
     public static IReadOnlyList<string> WordsOf(Symbol symbol) => [.. symbol.GetCompletions(CompletionContext.Empty).Select(word => word.Label)];
 
     static IEnumerable<Verb> Below(string name, Command command) =>

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.SpmNode.Manual;
 
-/// <summary>Completion for zsh, with what each word means.</summary>
+/// <summary>Generates the zsh completion, with descriptions.</summary>
 static class ZshCompletion
 {
     public static string Of(Command root)

@@ -1,16 +1,16 @@
 namespace OvirtSpm.SpmNode.Settings;
 
-/// <summary>Which of the known words a mistyped one was to be.</summary>
+/// <summary>Suggests the known word that is closest to a mistyped one.</summary>
 static class NearWord
 {
-    /// <summary>So many letters off, a word is a known one with a mistake.</summary>
+    /// <summary>The largest edit distance that counts as a typo.</summary>
     const int MostMistakes = 2;
 
-    /// <returns>Null when none is near, or the word is as long as its mistakes.</returns>
+    /// <returns>Null if no word is close enough, or if the distance is at least the length of the typed word.</returns>
     public static string? Find(string typed, IEnumerable<string> known) =>
         known.MinBy(word => Distance(typed, word)) is { } near && Distance(typed, near) is var mistakes && mistakes <= MostMistakes && mistakes < typed.Length ? near : null;
 
-    /// <summary>How many letters have to be changed, added, left out or swapped with their neighbour.</summary>
+    /// <summary>The edit distance: the number of substitutions, insertions, deletions and adjacent transpositions.</summary>
     static int Distance(string from, string to)
     {
         var rows = new int[from.Length + 1, to.Length + 1];

@@ -5,7 +5,9 @@ using OvirtSpm.Node.Setup;
 
 namespace OvirtSpm.SpmNode.Settings;
 
-/// <summary>Where a node's options come from: file, then environment <c>SPM__…</c>, then the command line; the last one counts.</summary>
+/// <summary>
+/// Reads a node's options from the settings file, the <c>SPM__…</c> environment variables and the command line, in increasing precedence.
+/// </summary>
 static class NodeSettings
 {
     public const string DefaultFile = HostSettings.DefaultFile;
@@ -88,7 +90,7 @@ static class NodeSettings
             builder.Build().Bind(options);
             if (parsed.GetValue(devices) is { Length: > 0 } given)
             {
-                // As one setting: entry by entry, the file's others would stay.
+                // Replace the whole list. The configuration binder merges arrays by index, which would keep the file's remaining entries.
                 options.Devices = given;
             }
             return Checked(options);
@@ -99,7 +101,7 @@ static class NodeSettings
         }
     }
 
-    /// <summary>The settings of another process: this one's environment does not count.</summary>
+    /// <summary>Reads the settings of another process, so this process's environment is ignored.</summary>
     public static NodeOptions ReadFile(string file)
     {
         try
@@ -113,7 +115,7 @@ static class NodeSettings
         }
     }
 
-    /// <summary><c>SPM__DOMAIN</c> is <c>SPM__LUN</c>.</summary>
+    /// <summary>Accepts <c>SPM__DOMAIN</c> as an alias of <c>SPM__LUN</c>.</summary>
     static Dictionary<string, string?> OtherNames()
     {
         var environment = new ConfigurationBuilder().AddEnvironmentVariables("SPM__").Build();
@@ -206,7 +208,7 @@ static class NodeSettings
         {
             throw Refusal.Invalid($"'{options.Sleep}' is not a source of suspend notifications: use --sleep logind or none.");
         }
-        // A number alone would be an address: 7400 is 0.0.28.232.
+        // A bare number would parse as an IP address: 7400 is 0.0.28.232.
         if (!System.Net.IPEndPoint.TryParse(options.Listen, out var endpoint) || int.TryParse(options.Listen, out _))
         {
             throw Refusal.Invalid($"'{options.Listen}' is not ADDRESS:PORT, for example 127.0.0.1:7400.");
@@ -223,14 +225,14 @@ static class NodeSettings
                     .Select(own => $"--advertise http://{new System.Net.IPEndPoint(own, endpoint.Port)}")
                     .DefaultIfEmpty($"--advertise http://NAME:{endpoint.Port}")) + ".");
         }
-        // R30: part of the name under which the host id is held; the same directory must not have two names.
+        // R30: the state directory is part of the host id's lease name, so its path must be canonical.
         options.State = Path.GetFullPath(options.State);
         options.Name = string.IsNullOrWhiteSpace(options.Name) ? Environment.MachineName : options.Name.Trim();
-        // Before a host id is taken: nothing removes a host from the pool's list.
+        // Validate the name before joining: a host stays in the pool's list until an operator removes it.
         return HostRecord.NameProblem(options.Name) is { } problem ? throw Refusal.Invalid($"{problem}. Choose another --name.") : options;
     }
 
-    /// <summary>Letter case and surrounding blanks mean nothing in a keyword.</summary>
+    /// <summary>Makes keyword settings insensitive to case and surrounding whitespace.</summary>
     static void Normalize(NodeOptions options)
     {
         static string Keyword(string word) => word.Trim().ToLowerInvariant();

@@ -5,10 +5,10 @@ using System.Text.Json;
 
 namespace OvirtSpm.SpmNode.Settings;
 
-/// <summary>A <c>node.json</c> with every key, what it means and its default.</summary>
+/// <summary>Generates an example <c>node.json</c> with every key, its description and its default.</summary>
 static class SettingsExample
 {
-    /// <summary>Those that a host of a pool needs.</summary>
+    /// <summary>The settings that every host of a pool must specify, with example values.</summary>
     static readonly Dictionary<string, object> needed = new()
     {
         [nameof(NodeOptions.Lun)] = "/dev/mapper/WWID",
@@ -34,7 +34,7 @@ static class SettingsExample
 
     static string Line(PropertyInfo key, object? value) => $"\"{JsonNamingPolicy.CamelCase.ConvertName(key.Name)}\": {JsonSerializer.Serialize(value)},";
 
-    /// <summary>What the option of 'spm node' says that sets the same, or the key itself where there is none.</summary>
+    /// <summary>The description of the corresponding 'spm node' option, or else the property's own description.</summary>
     static string Meaning(PropertyInfo key) =>
         NodeSettings.Options.FirstOrDefault(option => SettingsFile.KeyOf(option.Name) == key.Name)?.Description
         ?? key.GetCustomAttribute<DescriptionAttribute>()?.Description

@@ -6,7 +6,7 @@ namespace OvirtSpm.SpmNode.Settings;
 /// <summary>A node's configuration file. Its keys are those of <see cref="NodeOptions"/>, or the names of the options.</summary>
 static class SettingsFile
 {
-    /// <summary>Another name of <see cref="NodeOptions.Lun"/>.</summary>
+    /// <summary>An alias of <see cref="NodeOptions.Lun"/>.</summary>
     public const string Domain = "domain";
 
     static readonly Dictionary<string, string> known = typeof(NodeOptions).GetProperties(BindingFlags.Public | BindingFlags.Instance).Select(key => key.Name)
@@ -14,8 +14,8 @@ static class SettingsFile
         .Concat([(Domain, nameof(NodeOptions.Lun)), ("advertise", nameof(NodeOptions.AdvertiseUrl)), ("device", nameof(NodeOptions.Devices)), ("holdlimit", nameof(NodeOptions.HoldLimitSeconds))])
         .ToDictionary(pair => pair.Item1, pair => pair.Item2);
 
-    /// <param name="warn">Told of keys that are left out.</param>
-    /// <exception cref="Refusal">It cannot be read, or a key is most likely mistyped.</exception>
+    /// <param name="warn">Receives a warning for each ignored key.</param>
+    /// <exception cref="Refusal">The file cannot be read, or a key appears to be mistyped.</exception>
     public static IEnumerable<KeyValuePair<string, string?>> Read(string path, bool optional, Action<string> warn)
     {
         IConfigurationRoot file;
@@ -50,7 +50,7 @@ static class SettingsFile
         }
     }
 
-    /// <returns>The name in <see cref="NodeOptions"/> of what such an option sets; null for one that sets nothing there.</returns>
+    /// <returns>The <see cref="NodeOptions"/> property that the option sets, or null if there is none.</returns>
     public static string? KeyOf(string option) => known.GetValueOrDefault(Plain(option));
 
     static string? NameOf(string key, string path)
@@ -60,7 +60,7 @@ static class SettingsFile
         {
             return name;
         }
-        // A node with a "watchdgo" would start without a watchdog.
+        // Refuse likely typos: ignoring "watchdgo" would start the node without a watchdog.
         return NearWord.Find(plain, known.Keys) is { } near
             ? throw Refusal.Invalid($"{path}: unknown setting '{key}'. Did you mean "
                 + $"'{System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(near == Domain ? near : known[near])}'?")

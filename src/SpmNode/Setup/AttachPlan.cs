@@ -15,9 +15,9 @@ sealed record AttachChoice(
     string Name, string? Location, int? SectorSize, string[] Devices, bool Creates, string? Kind, string? Config, int? Port,
     string? Watchdog);
 
-/// <summary>Everything that adds a domain to this host. All checks come before the first change.</summary>
-/// <param name="options">Of the new node.</param>
-/// <param name="wanted">Null if the domain exists.</param>
+/// <summary>Plans and performs the steps that add a domain to this host. All checks precede the first change.</summary>
+/// <param name="options">The new node's settings.</param>
+/// <param name="wanted">The domain to create, or null if it exists.</param>
 sealed class AttachPlan(
     AttachChoice choice, HostDomains host, IStorageKind kind, HostPreparation preparation, NodeOptions options, NewDomain? wanted,
     WatchdogSharing watchdog)
@@ -41,7 +41,7 @@ sealed class AttachPlan(
         .. Restarted.Select(domain => new[] { "restart", $"the node of '{domain.Name}'; its guests keep running" }),
     ];
 
-    /// <summary>The first domain's node has to give its port to the gateway.</summary>
+    /// <summary>The nodes that must restart, to hand their port to the gateway or their watchdog device to wdmd.</summary>
     List<HostDomain> Restarted => [.. new[] { host.HasGateway ? null : host.Home, watchdog.Owner }.OfType<HostDomain>().Distinct()];
 
     public static async Task<AttachPlan> MakeAsync(AttachChoice choice)
@@ -153,7 +153,9 @@ sealed class AttachPlan(
         }
     }
 
-    /// <summary>They do not name the domain when they connect, so a gateway would pass them to the wrong node.</summary>
+    /// <summary>
+    /// Hosts of earlier releases do not name the domain when they connect, so a gateway would pass them to the wrong node.
+    /// </summary>
     static async Task RefuseOlderHostsAsync(DomainAddress address)
     {
         using var area = await ((SharedPlace)StorageKinds.Find(address)).OpenControlAreaAsync(readOnly: true);
@@ -166,7 +168,7 @@ sealed class AttachPlan(
         }
     }
 
-    /// <summary>A new node has the settings of the home domain's, except for those that belong to one domain.</summary>
+    /// <summary>A new node inherits the settings of the home domain's node, except for the per-domain ones.</summary>
     static void Derive(NodeOptions options, AttachChoice choice, HostDomains host, bool isLocal)
     {
         if (choice.Config is not null)

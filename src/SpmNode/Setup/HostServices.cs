@@ -38,7 +38,7 @@ sealed class HostServices
         }
     }
 
-    /// <summary>Does not wait for the join, during which other hosts already need the gateway.</summary>
+    /// <summary>Starts a node without waiting for it to join, because other hosts need the gateway in the meantime.</summary>
     public void Resume(HostDomain domain) => Run(domain.Unit, ["start", "--no-block"], $"Start: spm node --config {domain.File}");
 
     public void Stop(HostDomain domain) => Run(domain.Unit, ["stop"], $"Stop the node of '{domain.Name}'");

@@ -3,7 +3,7 @@ using OvirtSpm.Node.Setup;
 
 namespace OvirtSpm.SpmNode.Setup;
 
-/// <summary><c>spm init</c> and <c>spm join</c>: from a machine to a host of a pool.</summary>
+/// <summary><c>spm init</c> and <c>spm join</c>: set this machine up as a host of a pool.</summary>
 static class InitVerbs
 {
     static readonly Option<string?> name = new("--name") { Description = "this host's name in the pool; the host name by default" };
@@ -87,8 +87,8 @@ static class InitVerbs
     }
 }
 
-/// <param name="Done">False: this is only what would be done.</param>
-/// <param name="Config">Where the settings are.</param>
+/// <param name="Done">False if the plan was only shown.</param>
+/// <param name="Config">The path of the settings file.</param>
 /// <param name="Service">The node runs as a service.</param>
-/// <param name="Next">For every other host.</param>
+/// <param name="Next">The command to run on every other host.</param>
 sealed record SetupReply(bool Done, HostSettings Settings, string Config, bool Service, string Next);

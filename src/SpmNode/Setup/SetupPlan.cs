@@ -7,14 +7,14 @@ using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.SpmNode.Setup;
 
-/// <summary>What a person may choose; what he leaves out is found.</summary>
+/// <summary>The options of <c>spm init</c> and <c>spm join</c>. Omitted values are detected.</summary>
 /// <param name="Lun">Null only for the first host.</param>
-/// <param name="Address">At which other hosts find this one, with a port or without.</param>
-/// <param name="Config">Where the settings go.</param>
+/// <param name="Address">The address at which other hosts reach this one, with an optional port.</param>
+/// <param name="Config">The path of the settings file to write.</param>
 sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
     int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, bool IsQuickTakeover = false);
 
-/// <summary>Everything that makes this machine a host of a pool, first as words, then as deeds.</summary>
+/// <summary>The steps that add this machine to a pool. They can be shown before they are performed.</summary>
 /// <param name="IsNew">The domain has yet to be created.</param>
 sealed record SetupPlan(
     SetupChoice Choice, HostPreparation Host, string Pool, bool IsNew, HostSettings Settings, string Watchdog, bool HasUnit)
@@ -32,7 +32,7 @@ sealed record SetupPlan(
     /// <summary>The command that starts a node with these settings.</summary>
     public string Start => $"spm node{(Choice.Config == HostSettings.DefaultFile ? "" : $" --config {Choice.Config}")}";
 
-    /// <summary>For the first host: the LUN is empty, or nothing is done.</summary>
+    /// <summary>Plans a new pool. Fails unless the LUN is empty or the directory has no domain.</summary>
     public static async Task<SetupPlan> FirstAsync(SetupChoice choice)
     {
         HostSettings.RefuseSecond(choice.Config);
@@ -55,7 +55,7 @@ sealed record SetupPlan(
         }
     }
 
-    /// <summary>For every other host: what it has to know stands on the LUN.</summary>
+    /// <summary>Plans joining an existing pool, whose details are read from the storage.</summary>
     public static async Task<SetupPlan> NextAsync(SetupChoice choice)
     {
         HostSettings.RefuseSecond(choice.Config);
@@ -63,7 +63,7 @@ sealed record SetupPlan(
         var hosts = await LivingAsync(domain);
         var name = choice.Name ?? Environment.MachineName;
         var machine = MachineId.ReadOrRandom();
-        // A cloned machine has the id of its original, and another address.
+        // Compare the address too, because a cloned machine has its original's machine id.
         if (hosts.FirstOrDefault(host => host.Name == name && (host.MachineId != machine || !IsHere(host.Url))) is { } namesake)
         {
             throw Refusal.Conflict(
@@ -76,7 +76,7 @@ sealed record SetupPlan(
         return await OfAsync(choice, prepared, $"domain {domain.Uuid} on {choice.Lun}, {known}", isNew: false, () => AddressAsync(hosts));
     }
 
-    /// <summary>Each step is done or was done: after a failure the command can be repeated.</summary>
+    /// <summary>Creates the domain if it is new, prepares the host, writes the settings and starts the node's service, if any.</summary>
     public async Task DoAsync(Action<string> tell)
     {
         if (IsNew)
@@ -113,7 +113,7 @@ sealed record SetupPlan(
     static bool IsHere(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there)
         && System.Net.IPAddress.TryParse(there.Host.Trim('[', ']'), out var address) && OwnAddress.IsOwn(address);
 
-    /// <exception cref="Refusal">It is no address of this host.</exception>
+    /// <exception cref="Refusal">The address does not belong to this host.</exception>
     static string Listen(string address)
     {
         var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0;
@@ -139,7 +139,7 @@ sealed record SetupPlan(
         return silent is null ? OwnAddress.Choose() : throw silent;
     }
 
-    /// <summary>By their records; one that was killed counts until somebody has proven that it is dead.</summary>
+    /// <summary>Returns the records of the nodes that hold a host id. This includes killed nodes, whose host ids are still held.</summary>
     public static async Task<IReadOnlyList<HostRecord>> LivingAsync(IControlArea domain)
     {
         var records = await new HostRecordStore(domain).ReadAllAsync();

@@ -6,7 +6,7 @@ using OvirtSpm.SpmNode.Domains;
 namespace OvirtSpm.SpmNode.Setup;
 
 /// <summary>R21 for a second domain on a LUN. A watchdog device can be opened only once, so its node hands it over to wdmd.</summary>
-/// <param name="Setting">For the new node.</param>
+/// <param name="Setting">The new node's watchdog setting.</param>
 /// <param name="Owner">The domain whose node has the device now; null if nothing has to change.</param>
 sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = null)
 {
@@ -15,7 +15,7 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
     /// <summary>wdmd 3.8 tests its clients every 10 s and resets after 60 s; see <c>WdmdWatchdog</c>.</summary>
     const int LeastIoSeconds = 3, LeastWatchdogSeconds = 60;
 
-    /// <param name="attached">Each with the description that its node gave.</param>
+    /// <param name="attached">The host's domains, each with its description if that could be read.</param>
     public static WatchdogSharing Plan(
         string? wanted, int ioSeconds, int watchdogSeconds, IReadOnlyList<(HostDomain Domain, DomainReply? Reply)> attached)
     {
@@ -49,7 +49,7 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
                 + "or specify another --watchdog.");
     }
 
-    /// <summary>While the owner's node is stopped. If wdmd does not start, the node keeps its device.</summary>
+    /// <summary>Moves the device to wdmd. The owner's node must be stopped. If wdmd does not start, that node keeps the device.</summary>
     public void Apply(HostServices services)
     {
         if (Owner is null)
@@ -70,7 +70,7 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
             throw Refusal.Unavailable("wdmd did not start, so the domain was not attached. See 'journalctl -u wdmd'.");
         }
         services.Run(Wdmd, ["enable"]);
-        // As text, so that the administrator's comments stay.
+        // Edit the file as text, to preserve the administrator's comments.
         var settings = File.ReadAllText(Owner.File).Replace($"\"{Owner.Options.Watchdog}\"", $"\"{Wdmd}\"", StringComparison.Ordinal);
         FileReplacement.Write(Owner.File, Encoding.UTF8.GetBytes(settings), File.GetUnixFileMode(Owner.File), replace: true);
     }
