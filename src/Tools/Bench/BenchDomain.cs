@@ -1,12 +1,12 @@
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>A pool for nodes that are measured: a sparse file, T = 1 s unless given, no watchdog.</summary>
+/// <summary>Creates pools for benchmarks: a sparse file with no watchdog and, by default, T = 1 s.</summary>
 static class BenchDomain
 {
     public static readonly string[] UsualTimeout = ["--io-timeout", "10"];
 
-    /// <returns>The file.</returns>
-    /// <exception cref="Refusal">The command's own words.</exception>
+    /// <returns>The path of the file.</returns>
+    /// <exception cref="Refusal">The command failed; the message includes its output.</exception>
     public static async Task<string> CreateAsync(RunDirectory run, ChildProcesses children, string name, long bytes, string[] options, CancellationToken stop)
     {
         var lun = run.At(name);
@@ -19,7 +19,7 @@ static class BenchDomain
         return lun;
     }
 
-    /// <exception cref="Refusal">The command's own words.</exception>
+    /// <exception cref="Refusal">The command failed; the message includes its output.</exception>
     public static async Task SpmAsync(ChildProcesses children, string[] arguments, CancellationToken stop)
     {
         if (await children.RunAsync(NodeProcess.ProgramPath, arguments, TimeSpan.FromMinutes(2), stop) is { ExitCode: not 0 } failed)
@@ -28,7 +28,7 @@ static class BenchDomain
         }
     }
 
-    /// <summary>A new pool and its only node, once that is the SPM.</summary>
+    /// <summary>Creates a pool, starts its only node, and waits until that node is SPM.</summary>
     public static async Task<NodeProcess> LeadAsync(RunDirectory run, ChildProcesses children, long bytes, string[] options, CancellationToken stop) =>
         await LeadAsync(run, children, await CreateAsync(run, children, "lun", bytes, options, stop), null, stop);
 

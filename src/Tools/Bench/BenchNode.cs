@@ -2,7 +2,7 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>Answers extends at once, so that only the way there and back is measured.</summary>
+/// <summary>A stub node that replies to extends immediately, so that only the round trip is measured.</summary>
 sealed class BenchNode : INodeService
 {
     static Refusal Nothing => Refusal.Unavailable("this node handles only extend requests.");

@@ -1,6 +1,8 @@
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>The lease of an SPM whose guests write as fast as they can: every other one large pieces, the rest small ones.</summary>
+/// <summary>
+/// Measures an SPM's lease renewals while its guests write at full speed, half of them in 1 MiB blocks and half in 4 KiB blocks.
+/// </summary>
 static class BusyNodeBench
 {
     const long DiskBytes = 128L << 20;
@@ -36,6 +38,6 @@ static class BusyNodeBench
     }
 }
 
-/// <param name="LeastMarginSeconds">Of a lease of 80 s that is renewed every 20.5 s.</param>
+/// <param name="LeastMarginSeconds">The lowest remaining time observed on a lease that lasts 80 s and is renewed every 20.5 s.</param>
 sealed record BusyNodeResult(
     int Guests, double WritesPerSecond, double MiBPerSecond, double Renewals, double FailedRenewals, double RenewalMeanMilliseconds, double LeastMarginSeconds, bool StayedSpm);

@@ -2,7 +2,7 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>A lease area that remembers what it was asked. Each call is one system call of the lane behind it.</summary>
+/// <summary>A lease area that records its requests. Each request is one system call in the underlying area.</summary>
 sealed class CountedArea(ILeaseArea inner) : ILeaseArea
 {
     readonly Lock gate = new();
@@ -24,7 +24,7 @@ sealed class CountedArea(ILeaseArea inner) : ILeaseArea
         return inner.WriteAsync(offsetBytes, data);
     }
 
-    /// <summary>Everything since the last call.</summary>
+    /// <summary>Returns the requests recorded since the last call.</summary>
     public IReadOnlyList<LeaseIoRecord> Take()
     {
         lock (gate)

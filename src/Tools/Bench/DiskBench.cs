@@ -1,7 +1,10 @@
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>A volume that a real node serves, beside a file without a server and behind other NBD servers, on one file system.</summary>
-/// <remarks>They take turns, and the median counts: whatever else the machine does meets all alike. None may keep data in the page cache, as on shared storage.</remarks>
+/// <summary>Compares a volume served by a real node with a bare file and with other NBD servers, all on one file system.</summary>
+/// <remarks>
+/// The servers take turns and the median is reported, so background load affects them equally. As on shared storage, none may use the page
+/// cache.
+/// </remarks>
 static class DiskBench
 {
     const long DiskBytes = 1L << 30;
@@ -9,7 +12,7 @@ static class DiskBench
     static readonly DiskLoad[] loads =
         [new("randread", 4096, 16), new("randwrite", 4096, 16), new("randread", 4096, 1), new("randwrite", 4096, 1), new("read", 1 << 20, 4), new("write", 1 << 20, 4)];
 
-    /// <param name="time">Of one load on one server in one round.</param>
+    /// <param name="time">The duration of one load on one server in one round.</param>
     public static async Task<IReadOnlyList<DiskBenchResult>> RunAsync(TimeSpan time, int rounds, Action<string> progress, CancellationToken stop)
     {
         Leftovers.Remove(progress);
@@ -33,7 +36,7 @@ static class DiskBench
         ];
         foreach (var load in loads)
         {
-            // Not counted: the node compiles what it does often.
+            // Warm-up for the node's JIT compiler; not measured.
             await fio.MeasureAsync(ours.Disk, load, time, stop);
         }
         using var flushed = File.OpenHandle(file, access: FileAccess.Write, share: FileShare.ReadWrite);
@@ -41,11 +44,11 @@ static class DiskBench
         for (var round = 1; round <= rounds; round++)
         {
             progress($"round {round} of {rounds}");
-            // Another one begins each round: a disk that limits its rate is slower for whoever comes last.
+            // Rotate the order in each round, because a rate-limited disk is slower for the last server.
             Server[] order = [.. servers[(round % servers.Length)..], .. servers[..(round % servers.Length)]];
             foreach (var (load, server) in loads.SelectMany(load => order.Select(server => (load, server))))
             {
-                // What the turn before left in a cache is not written at this one's cost.
+                // Flush first, so that this run does not pay for the previous run's cached writes.
                 RandomAccess.FlushToDisk(flushed);
                 var (before, machine) = (server.Process?.ProcessorTime, MachineTime.Now());
                 var done = await fio.MeasureAsync(server.Disk, load, time, stop);

@@ -1,12 +1,12 @@
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>One load on one server.</summary>
-/// <param name="ProcessorMicroseconds">Of the server's whole process, for one request; null without a server.</param>
-/// <param name="StolenPercent">Of the machine's time, by a hypervisor below it. Requests wait meanwhile, whoever serves them.</param>
+/// <param name="ProcessorMicroseconds">The server process's CPU time per request; null for the bare file.</param>
+/// <param name="StolenPercent">The share of CPU time stolen by the hypervisor, which delays requests regardless of the server.</param>
 sealed record DiskBenchResult(
     string Server, string Pattern, int BlockBytes, int AtOnce, double PerSecond, double P99Milliseconds, double? ProcessorMicroseconds, double StolenPercent)
 {
-    /// <summary>The median of each figure by itself: the round with the middle rate may have the worst p99.</summary>
+    /// <summary>Takes the median of each figure separately, because the round with the median rate may have the worst p99.</summary>
     public static DiskBenchResult MiddleOf(IReadOnlyList<DiskBenchResult> rounds)
     {
         double Middle(Func<DiskBenchResult, double> figure, int digits) => Math.Round(rounds.Select(figure).Order().ElementAt(rounds.Count / 2), digits);

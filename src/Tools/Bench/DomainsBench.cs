@@ -13,10 +13,10 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>A host with many well-filled domains on LUNs, beside an empty one.</summary>
+/// <summary>Measures a host with many nearly full block domains, with an empty domain for comparison.</summary>
 sealed class DomainsBench(RunDirectory run, ChildProcesses children, CancellationToken stop)
 {
-    /// <summary>Twelve domains then have 20,000.</summary>
+    /// <summary>Gives 20,000 volumes with twelve domains.</summary>
     const int VolumesEach = 1667;
 
     const int ListRounds = 7, ActivationRounds = 301;
@@ -66,7 +66,7 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
         }
     }
 
-    /// <summary>The nodes take turns, so that both meet the same load.</summary>
+    /// <summary>Alternates between the nodes, so that both see the same background load.</summary>
     async Task<double[]> ActivateAsync(NodeProcess[] nodes)
     {
         var times = Array.ConvertAll(nodes, _ => new List<double>());
@@ -82,7 +82,7 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
         return Array.ConvertAll(times, own => Math.Round(Percentile.Of(own, 0.5)!.Value, 2));
     }
 
-    /// <summary>The raw volumes are committed at once, and get no leases: one by one, they would take a quarter of an hour.</summary>
+    /// <summary>Creates the raw volumes in a single commit and without leases; creating them one by one would take 15 minutes.</summary>
     async Task<string> CreateAsync(string name, int volumes)
     {
         var path = await BenchDomain.CreateAsync(run, children, $"{name}.lun", 400L << 30, BenchDomain.UsualTimeout, stop);

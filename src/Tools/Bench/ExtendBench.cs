@@ -14,11 +14,11 @@ using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>Durable extends per second of our writer against stock <c>lvextend</c> on an equal volume group, in the same run.</summary>
+/// <summary>Compares the metadata writer's durable extends per second with stock <c>lvextend</c> on an equivalent volume group.</summary>
 /// <remarks>
-/// A bare group on a sparse file: 4 MiB extents, two metadata areas of 128 MiB, volumes with oVirt's three tags. Every extend is one
-/// durable commit with all flushes, or its share of one. Neither side takes a lease here: this measures the metadata, and on our side
-/// the two sectors an SPM reads again in each commit and the journal, which lies on the last mebibytes of the file, where no data is.
+/// The volume group is on a sparse file, with 4 MiB extents, two 128 MiB metadata areas, and oVirt's three tags on each volume. Every
+/// extend is part of a durable commit with all its flushes. Neither side takes a lease. Our side also pays for the two sectors that an SPM
+/// rereads in each commit, and for the journal, which is placed in unused space at the end of the file.
 /// </remarks>
 static class ExtendBench
 {
@@ -26,8 +26,8 @@ static class ExtendBench
     const int Requesters = 64, PeerCalls = 30;
 
     /// <summary>
-    /// The JIT's share is not the writer's: what is called 30 times is compiled again in the background, for most of the first second, and beside
-    /// that one commit in twenty takes 4 to 10 ms on two cores. A node has that behind it soon after its start.
+    /// Warm-up requests, to exclude JIT time. Methods called 30 times are recompiled in the background for most of the first second;
+    /// meanwhile, one commit in twenty takes 4 to 10 ms on two cores. A node pays this only shortly after it starts.
     /// </summary>
     const int WarmupTogether = 200, WarmupAlone = 1000;
 
@@ -100,7 +100,9 @@ static class ExtendBench
             : throw Refusal.Unavailable($"the {lvs} volumes for the benchmark could not be created.");
     }
 
-    /// <summary>R25: an SPM reads two sectors of leases again in each commit; there are none here, so others are read in their place.</summary>
+    /// <summary>
+    /// R25: an SPM rereads two lease sectors in each commit. There are no leases here, so two other sectors are read instead.
+    /// </summary>
     static async ValueTask<ConfirmOutcome> ReadLikeAConfirmationAsync(ILeaseArea area)
     {
         var own = area.ReadAsync(0, new byte[area.SectorSize]);
@@ -133,7 +135,7 @@ static class ExtendBench
         })));
     }
 
-    /// <summary>One extent more than the volume has when the request is applied.</summary>
+    /// <summary>Extends the volume by one extent, relative to its size when the request is applied.</summary>
     static async Task ExtendAsync(PoolWorker worker, string name)
     {
         var answer = new JournalRecord.Answered(
@@ -150,7 +152,7 @@ static class ExtendBench
         var (lun, _, _, _, names) = await CreateAsync(path, lvs, PeerCalls);
         lun.Dispose();
         using var stock = await StockLvm.AttachAsync(path);
-        await stock.ExtendAsync($"bench/{names[0]}"); // its files are then in the page cache
+        await stock.ExtendAsync($"bench/{names[0]}"); // warms the page cache for lvm2's own files
         var started = Stopwatch.GetTimestamp();
         for (var i = 0; i < PeerCalls; i++)
         {

@@ -20,7 +20,7 @@ static class FailoverBench
         await Task.WhenAll(pools.Select(pool => pool.StartAsync()));
         for (var extend = 0; extend < Warmups + Extends; extend++)
         {
-            // In turns, so that both pools meet the same machine.
+            // Alternate the order, so that both pools see the same background load.
             foreach (var pool in extend % 2 == 0 ? pools : pools.Reverse())
             {
                 var began = Stopwatch.GetTimestamp();

@@ -10,7 +10,7 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
 
     static readonly TimeSpan Patience = TimeSpan.FromMinutes(10), Poll = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>For a new term to be seen by the other node, and for a new node to finish compiling.</summary>
+    /// <summary>Time for the other node to notice a new term, and for a new node to finish JIT compilation.</summary>
     static readonly TimeSpan Settling = TimeSpan.FromSeconds(8);
 
     readonly NodeProcess?[] nodes = new NodeProcess?[2];

@@ -2,25 +2,28 @@ namespace OvirtSpm.Tools.Bench;
 
 /// <summary>Extends driven by the write thresholds of real QEMUs, on one node.</summary>
 /// <remarks>
-/// A volume that is written steadily is extended about once a second however fast it is written: the chunk follows the rate. So many
-/// extends in a short time need many guests; small extents and a pace of less than one extent a second keep the data small.
+/// A steadily written volume is extended about once a second at any write rate, because the chunk size follows the rate. Getting many
+/// extends quickly therefore takes many guests. Small extents, and a rate below one extent per second, limit the data written.
 /// </remarks>
 static class GuestExtendBench
 {
     const long LunBytes = 16L << 30, VirtualBytes = 2L << 30, NeededBytes = 4L << 30;
     const int ExtentBytes = 4 << 20, Guests = 16;
 
-    /// <summary>What a new volume has is nearly filled first. Then more than any guest needs, at a pace just below one extent a second.</summary>
+    /// <summary>
+    /// Each guest nearly fills its initial allocation, then writes at just under one extent per second, for longer than the benchmark
+    /// needs.
+    /// </summary>
     static readonly WritePlan plan = new(512 << 20, 512 << 20, TimeSpan.FromSeconds(400 / 3.75), 128 << 10, 2, HeadBytes: 112 << 20);
 
-    /// <summary>Between the guests' beginnings: together they would meet their thresholds together, again and again.</summary>
+    /// <summary>The delay between guest starts. Guests that started together would keep reaching their thresholds together.</summary>
     static readonly TimeSpan Apart = TimeSpan.FromSeconds(1.1 / Guests);
 
     static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
-    /// <param name="extends">At least so many are measured.</param>
-    /// <param name="progress">One line for people now and then.</param>
-    /// <exception cref="Refusal">A missing tool, or a node that did not do its part.</exception>
+    /// <param name="extends">The minimum number of extends to measure.</param>
+    /// <param name="progress">Receives occasional progress messages.</param>
+    /// <exception cref="Refusal">A tool is missing, or the node failed.</exception>
     public static async Task<GuestExtendResult> RunAsync(int extends, Action<string> progress, CancellationToken stop)
     {
         Leftovers.Remove(progress);

@@ -2,13 +2,15 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>What a node costs when nothing happens: two pools of three nodes at the same time, one with messages and one without.</summary>
+/// <summary>
+/// Measures an idle node's CPU and memory use. Two pools of three nodes run concurrently, one with Akka messaging and one with HTTP.
+/// </summary>
 static class IdleBench
 {
     const int Nodes = 3;
     const long LunBytes = 12L << 30, NeededBytes = 1L << 30;
 
-    /// <summary>Starting compiles; that is over by then.</summary>
+    /// <summary>Time for JIT compilation to finish after startup.</summary>
     static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
 
     public static async Task<IReadOnlyList<IdleBenchResult>> RunAsync(TimeSpan duration, Action<string> progress, CancellationToken stop)
@@ -53,8 +55,8 @@ static class IdleBench
     }
 }
 
-/// <summary>Averages of the nodes.</summary>
+/// <summary>The averages over a pool's nodes.</summary>
 /// <param name="Way"><c>akka</c> or <c>http</c>.</param>
-/// <param name="PercentOfCore">Processor time.</param>
-/// <param name="MemoryMiB">Resident.</param>
+/// <param name="PercentOfCore">CPU time, as a percentage of one core.</param>
+/// <param name="MemoryMiB">The resident set size.</param>
 sealed record IdleBenchResult(string Way, double PercentOfCore, double MemoryMiB);

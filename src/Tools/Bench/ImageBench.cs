@@ -5,14 +5,16 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>The end of images, found by us and by <c>qemu-img check</c> on the same file in the same run. Both find it in the page cache.</summary>
+/// <summary>
+/// Compares the time to find an image's end offset with that of <c>qemu-img check</c>. Both read the same file from the page cache.
+/// </summary>
 static class ImageBench
 {
     const int Rounds = 200, PeerRounds = 3;
 
     public static async Task<ImageBenchResult> RunAsync(string path, CancellationToken stop)
     {
-        var first = await EndAsync(path); // the JIT's share is not the reader's
+        var first = await EndAsync(path); // warm-up, to exclude JIT time
         var microseconds = new List<double>(Rounds);
         for (var i = 0; i < Rounds; i++)
         {
@@ -34,7 +36,7 @@ static class ImageBench
             peerEnd, Math.Round(peerMilliseconds, 1), peerEnd == first.EndOffset, Math.Round(peerMilliseconds * 1000 / median, 1));
     }
 
-    /// <summary>1 TiB with all its metadata: 160 MiB of tables in a sparse file.</summary>
+    /// <summary>Creates a 1 TiB image with preallocated metadata: 160 MiB of tables in a sparse file.</summary>
     public static async Task<string> CreateAsync(string directory, CancellationToken stop)
     {
         var path = Path.Combine(directory, "tib1.qcow2");
@@ -58,7 +60,7 @@ static class ImageBench
     {
         var (code, output, complaint) = await ProcessRunner.Start(["qemu-img", .. arguments],
             _ => "qemu-img is not installed; the benchmark uses it for comparison. Install qemu-utils.").CaptureAsync(stop);
-        // 2 and 3: damage and leaks, with a report.
+        // Exit codes 2 (corruption) and 3 (leaks) still produce a report.
         return code is 0 or 2 or 3 ? output : throw Refusal.Unavailable($"qemu-img {arguments[0]} failed: {complaint.Trim()}");
     }
 }

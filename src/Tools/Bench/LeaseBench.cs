@@ -8,7 +8,7 @@ using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>What leases cost the storage: ours and sanlock's, host ids 2 and 1 of one lockspace on one file, at the same time.</summary>
+/// <summary>Compares our lease I/O with sanlock's. Both run concurrently in one lockspace on one file, as host ids 2 and 1.</summary>
 /// <remarks>
 /// <code>
 /// 0 MiB lockspace    1 MiB resource of sanlock's daemon    2 MiB resource of ours        512-byte sectors, 2000 hosts, T = 1 s

@@ -1,4 +1,4 @@
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>The three operations of a lease's life. Acquire and release are of a resource nobody else wants.</summary>
+/// <summary>The I/O cost of each lease operation. Acquire and release are uncontended.</summary>
 public sealed record LeaseCost(IoCost Renewal, IoCost Acquire, IoCost Release);

@@ -7,7 +7,7 @@ using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>Many host ids held by one process on one file, renewed at T = 1 s: processor time per lease and minute.</summary>
+/// <summary>Measures CPU time per lease and minute, while one process renews many host ids on one file at T = 1 s.</summary>
 static class LeaseScaleBench
 {
     const int AreaBytes = 1 << 20;
@@ -46,7 +46,7 @@ static class LeaseScaleBench
         using var renewing = new CancellationTokenSource();
         var renewals = keepers.Select(keeper => keeper.RunAsync(renewing.Token)).ToList();
 
-        // The first look reads everything and parses every record; what lasts is what comes after.
+        // Skip the first renewal, which reads and parses every record, and measure the steady state.
         await Task.Delay(timing.RenewalInterval + LeaseTiming.RenewalPause, stop);
         using var process = Process.GetCurrentProcess();
         var (cpu, before, started) = (process.TotalProcessorTime, count.Renewals, Stopwatch.GetTimestamp());

@@ -7,7 +7,7 @@ namespace OvirtSpm.Tools.Bench;
 
 sealed record LiveFigure(string What, double Median, double Worst, string Unit);
 
-/// <summary>Snapshots and merges below a real QEMU whose client writes 4 KiB after the other.</summary>
+/// <summary>Measures live snapshots and merges with a real QEMU, whose client issues one 4 KiB write at a time.</summary>
 sealed class LiveBench(NodeClient node, NbdClient disk, RunDirectory run, ChildProcesses children, CancellationToken stop)
 {
     const int Snapshots = 20, Merges = 3, MergedMebibytes = 1024, MiB = 1 << 20;
@@ -63,7 +63,7 @@ sealed class LiveBench(NodeClient node, NbdClient disk, RunDirectory run, ChildP
         Array.ForEach([lower, upper, copy], File.Delete);
     }
 
-    /// <returns>Seconds.</returns>
+    /// <returns>The elapsed time in seconds.</returns>
     async Task<double> ToolAsync(string program, params string[] arguments)
     {
         var began = Stopwatch.GetTimestamp();

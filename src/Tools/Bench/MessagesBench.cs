@@ -11,7 +11,7 @@ using OvirtSpm.Node.Mesh;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>An extend's question and answer between two hosts, by message and over HTTP, in turns.</summary>
+/// <summary>Measures an extend's round trip between two hosts, alternating between Akka messages, HTTP and HTTPS.</summary>
 static class MessagesBench
 {
     const int Rounds = 10, AtOnce = 64;
@@ -58,7 +58,7 @@ static class MessagesBench
                 {
                     var started = Stopwatch.GetTimestamp();
                     var measured = await AskAsync(transport, url, Math.Max(1, requests / Rounds / atOnce), atOnce, stop);
-                    // The first round compiles.
+                    // Round 0 is the JIT warm-up.
                     if (round > 0)
                     {
                         var (all, time) = taken.GetValueOrDefault((way, atOnce), ([], TimeSpan.Zero));
@@ -97,7 +97,7 @@ static class MessagesBench
         return [.. milliseconds];
     }
 
-    /// <summary>Both hosts have it.</summary>
+    /// <summary>A membership in which both hosts share one key.</summary>
     sealed class OneKey(NodeKey key) : IMembers
     {
         public X509Certificate2 Certificate => key.Certificate;
@@ -117,7 +117,7 @@ static class MessagesBench
         public Task LookForAsync(string host, int port) => Task.CompletedTask;
     }
 
-    /// <summary>Knows one other host.</summary>
+    /// <summary>A directory that lists exactly one other host.</summary>
     sealed class TwoHosts(int self, string key) : IMeshDirectory
     {
         public Peer? Other { get; set; }
@@ -138,5 +138,5 @@ static class MessagesBench
     }
 }
 
-/// <param name="Way"><c>akka</c>, <c>http</c>, or <c>https</c> with the keys of hosts.</param>
+/// <param name="Way"><c>akka</c>, <c>http</c>, or <c>https</c> (mutual TLS with host keys).</param>
 sealed record MessagesBenchResult(string Way, int AtOnce, int Requests, double P50Milliseconds, double P99Milliseconds, double PerSecond);

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>A node's metrics without labels, at one moment.</summary>
+/// <summary>A snapshot of a node's unlabelled metrics.</summary>
 sealed class NodeFigures(string[] lines)
 {
     public static async Task<NodeFigures> ReadAsync(NodeProcess node, CancellationToken stop) =>

@@ -6,12 +6,14 @@ using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>What a real node and the commands take in a large pool. Commands are whole processes, as people wait for them.</summary>
+/// <summary>
+/// Measures a real node and the commands in a large pool. Command times include process startup, as users experience them.
+/// </summary>
 sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string> progress, CancellationToken stop)
 {
     const int Rounds = 7;
 
-    /// <summary>Starting compiles; that is over by then, and its memory is given back.</summary>
+    /// <summary>Time for a new node to finish JIT compilation and release its startup memory.</summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
 
     readonly List<PoolFigure> figures = [];
@@ -33,7 +35,7 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
         return bench.figures;
     }
 
-    /// <summary>In a directory: a LUN has slots for 1,947.</summary>
+    /// <summary>Uses a file domain, because a block domain has slots for only 1,947 volumes.</summary>
     async Task VolumesAsync(int most)
     {
         var share = Directory.CreateDirectory(run.At("share")).FullName;
@@ -60,7 +62,9 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
         node.Process.Kill();
     }
 
-    /// <summary>With the default timeouts. The other hosts hold and renew their host ids from this process; they send no messages.</summary>
+    /// <summary>
+    /// Uses the default timeouts. The other hosts are simulated: this process renews their host ids, and they send no messages.
+    /// </summary>
     async Task HostsAsync(int count)
     {
         var lun = await BenchDomain.CreateAsync(run, children, "lun", 12L << 30, BenchDomain.UsualTimeout, stop);

@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>The storage requests of one file in what <c>strace -y</c> wrote, in order.</summary>
+/// <summary>Extracts the I/O requests for one file, in order, from the output of <c>strace -y</c>.</summary>
 static partial class SanlockTrace
 {
-    /// <exception cref="FormatException">A request on the file that is not understood: a wrong count would be worse than none.</exception>
+    /// <exception cref="FormatException">A request on the file cannot be parsed. Skipping it would give a wrong count.</exception>
     public static IReadOnlyList<LeaseIoRecord> Read(IEnumerable<string> lines, string path)
     {
         var ios = new List<LeaseIoRecord>();
@@ -23,15 +23,15 @@ static partial class SanlockTrace
         return ios;
     }
 
-    /// <summary>Sorted into operations by what the format says of the places; what joining asked for is left out.</summary>
-    /// <param name="areaBytes">The lockspace's size, and where the resource begins.</param>
+    /// <summary>Assigns the requests to lease operations by their offsets, ignoring those of the join.</summary>
+    /// <param name="areaBytes">The lockspace's size, which is also the resource's offset.</param>
     /// <returns>Null when an operation is not complete.</returns>
     public static LeaseCost? Sort(IReadOnlyList<LeaseIoRecord> ios, long areaBytes)
     {
-        // Joining reads single sectors; the first look at the whole area begins the first renewal, its write ends it.
+        // Joining reads single sectors. A renewal starts with a read of the whole lockspace and ends with a write.
         var lockspace = ios.Where(io => io.OffsetBytes < areaBytes).SkipWhile(io => io.IsWrite || io.LengthBytes < areaBytes).ToList();
         var renewals = lockspace.Take(lockspace.FindLastIndex(io => io.IsWrite) + 1).ToList();
-        // Acquiring ends with the leader's write, and so does releasing.
+        // Both an acquire and a release end with a write of the leader record.
         var resource = ios.Where(io => io.OffsetBytes >= areaBytes).ToList();
         var acquired = resource.FindIndex(io => io.IsWrite && io.OffsetBytes == areaBytes);
         var released = acquired < 0 ? -1 : resource.FindIndex(acquired + 1, io => io.IsWrite && io.OffsetBytes == areaBytes);

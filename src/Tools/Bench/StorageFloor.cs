@@ -3,15 +3,17 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>What the storage alone takes for a commit's writes: two texts, a flush, and each header with one.</summary>
-/// <remarks>The same sizes, order and device as a commit, and no thought: what is above it is ours.</remarks>
+/// <summary>Measures the storage's own time for a commit's writes: two texts and a flush, then each header with a flush.</summary>
+/// <remarks>
+/// The sizes, order and device match a commit's, but there is no other work. Any time above this baseline is our overhead.
+/// </remarks>
 static class StorageFloor
 {
     const long RingBytes = 64L << 20, SecondCopyAt = 160L << 20;
     const int Rounds = 300;
 
-    /// <param name="scratch">At least 300 MiB; what is on it is overwritten.</param>
-    /// <returns>Milliseconds of each round.</returns>
+    /// <param name="scratch">An area of at least 300 MiB, whose contents are overwritten.</param>
+    /// <returns>The duration of each round, in milliseconds.</returns>
     public static async Task<List<double>> MeasureAsync(IPvArea scratch, long textBytes)
     {
         var text = new byte[(textBytes + 4095) / 4096 * 4096];

@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Tools.Bench;
 
-/// <summary>A real sanlock daemon of its own under strace: no watchdog, no memory locking, nothing of the machine's.</summary>
-/// <remarks>Its leases are libaio requests, which /proc/PID/io does not count; strace sees each with place and length.</remarks>
+/// <summary>Runs a private sanlock daemon under strace, without a watchdog or memory locking, and separate from the host's own.</summary>
+/// <remarks>sanlock uses libaio, which /proc/PID/io does not count; strace shows each request with its offset and length.</remarks>
 sealed class TracedSanlock : IAsyncDisposable
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Pause = TimeSpan.FromMilliseconds(50);
@@ -37,7 +37,7 @@ sealed class TracedSanlock : IAsyncDisposable
         var daemon = new TracedSanlock(Directory.CreateDirectory(Path.Combine(directory, "sanlock")).FullName, file);
         try
         {
-            // Until its socket is there the client says so at once.
+            // Retry, because the client fails immediately until the daemon's socket exists.
             await WaitAsync("sanlock's daemon to join", async () =>
                 (await daemon.ClientAsync("add_lockspace", "-s", $"{LeaseBench.Lockspace}:1:{file}:0", "-o", "1")).Contains(" done 0", StringComparison.Ordinal), stop);
             return daemon;
@@ -49,14 +49,14 @@ sealed class TracedSanlock : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns when the daemon has written itself in as the owner.</summary>
+    /// <summary>Acquires the resource, and returns when the daemon has written the leader record.</summary>
     public async Task HoldAsync(CancellationToken stop)
     {
         holder = Drained(Start(Program, ["client", "command", "-r", $"{LeaseBench.Lockspace}:{LeaseBench.TheirResource}:{file}:{LeaseBench.AreaBytes}", "-c", "/bin/sleep", "3600"]));
         await WaitAsync("sanlock's daemon to acquire", () => Task.FromResult(LeaderWrites() >= 1), stop);
     }
 
-    /// <summary>Ends the holder, waits for the release and a whole renewal, and tells what was counted.</summary>
+    /// <summary>Kills the lease holder, waits for the release and one complete renewal, and returns the I/O counts.</summary>
     public async Task<LeaseCost> EndAsync(CancellationToken stop)
     {
         holder!.Kill();
@@ -85,7 +85,7 @@ sealed class TracedSanlock : IAsyncDisposable
     {
         using var text = new StreamReader(new FileStream(trace, FileMode.OpenOrCreate, FileAccess.Read, FileShare.ReadWrite));
         var all = text.ReadToEnd();
-        // The last line may still be under the pen.
+        // The last line may be incomplete.
         return SanlockTrace.Read(all[..(all.LastIndexOf('\n') + 1)].Split('\n'), file);
     }
 
@@ -102,7 +102,7 @@ sealed class TracedSanlock : IAsyncDisposable
             : Array.Empty<(string, string?)>(),
     ]);
 
-    /// <summary>A full pipe would stop it in the middle of its work.</summary>
+    /// <summary>Discards the process's output, because a full pipe would block it.</summary>
     static Process Drained(Process process)
     {
         process.BeginOutputReadLine();

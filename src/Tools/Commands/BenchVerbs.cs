@@ -3,7 +3,7 @@ using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Tools.Commands;
 
-/// <summary><c>spm bench …</c>: measured here and now, beside the peer in the same run.</summary>
+/// <summary><c>spm bench …</c>: benchmarks on this machine. Any tool used for comparison is measured in the same run.</summary>
 static class BenchVerbs
 {
     public static Command Create() => new("bench",

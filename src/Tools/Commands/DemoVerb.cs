@@ -3,7 +3,7 @@ using OvirtSpm.Tools.Demo.Machines;
 
 namespace OvirtSpm.Tools.Commands;
 
-/// <summary><c>spm demo</c>: the main job on one machine, confirmed by independent tools.</summary>
+/// <summary><c>spm demo</c>: runs a pool on one machine and verifies the result with independent tools.</summary>
 static class DemoVerb
 {
     public static Command Create()

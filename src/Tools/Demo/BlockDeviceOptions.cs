@@ -3,7 +3,7 @@ namespace OvirtSpm.Tools.Demo;
 /// <summary>QEMU's <c>key=value,key=value</c> block options; a comma inside a value is written twice.</summary>
 sealed record BlockDeviceOptions(IReadOnlyList<KeyValuePair<string, string>> Pairs)
 {
-    /// <exception cref="Refusal">Not a list of options.</exception>
+    /// <exception cref="Refusal">The text is not a list of options.</exception>
     public static BlockDeviceOptions Parse(string text)
     {
         const string Option = "-blockdev ";
@@ -29,7 +29,7 @@ sealed record BlockDeviceOptions(IReadOnlyList<KeyValuePair<string, string>> Pai
 
     public BlockDeviceOptions Without(string key) => new([.. Pairs.Where(pair => pair.Key != key)]);
 
-    /// <summary>The same node as the file below another driver, for <c>--image-opts</c>.</summary>
+    /// <summary>Nests these options as the <c>file</c> child of another driver, for <c>--image-opts</c>.</summary>
     public BlockDeviceOptions Below(string driver) =>
         new([new("driver", driver), .. Without("node-name").Pairs.Select(pair => new KeyValuePair<string, string>("file." + pair.Key, pair.Value))]);
 

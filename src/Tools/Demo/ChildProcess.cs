@@ -11,26 +11,26 @@ sealed class ChildProcess(string name, Process process, ProcessIdentity identity
 
     public int Pid => identity.Pid;
 
-    /// <summary>May be asked at any time, also when the run is over and everything is given back.</summary>
+    /// <summary>Safe to read at any time, even after disposal.</summary>
     public bool HasExited => Volatile.Read(ref disposed) || process.HasExited;
 
-    /// <summary>Meaningful once <see cref="HasExited"/>; 128 + n when signal n ended it.</summary>
+    /// <summary>Valid once <see cref="HasExited"/> is true; 128 + n if signal n terminated the process.</summary>
     public int ExitCode => process.ExitCode;
 
-    /// <summary>Of all its threads until this moment.</summary>
+    /// <summary>The CPU time of all its threads so far.</summary>
     public TimeSpan ProcessorTime => process.TotalProcessorTime;
 
     public Task WaitForExitAsync(CancellationToken stop) => process.WaitForExitAsync(stop);
 
-    /// <summary>Asks it to end in good order.</summary>
+    /// <summary>Requests a clean shutdown.</summary>
     public void Terminate() => identity.Signal(Native.SIGTERM);
 
-    /// <summary>Ends it now, as a power cut would.</summary>
+    /// <summary>Kills the process without letting it clean up.</summary>
     public void Kill() => identity.Signal(Native.SIGKILL);
 
     public void Freeze() => identity.Signal(Native.SIGSTOP);
 
-    /// <returns>False when it did not end in time and was killed.</returns>
+    /// <returns>False if the process did not exit in time and was killed.</returns>
     public async Task<bool> EndAsync(TimeSpan patience)
     {
         Terminate();
@@ -52,7 +52,7 @@ sealed class ChildProcess(string name, Process process, ProcessIdentity identity
     {
         Kill();
         process.WaitForExit(TimeSpan.FromSeconds(5));
-        // Seen before the process object goes: who looks at the same moment must not meet one that is gone.
+        // Set the flag first, so that HasExited stops using the process object before it is disposed.
         Volatile.Write(ref disposed, true);
         process.Dispose();
     }

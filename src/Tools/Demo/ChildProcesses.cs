@@ -2,22 +2,22 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Starts programs that die with the demo in every case, its own SIGKILL included.</summary>
+/// <summary>Starts child processes that do not outlive the demo, even if it is killed with SIGKILL.</summary>
 /// <remarks>
-/// Three nets, one below the other: <see cref="Dispose"/> kills what still runs; <c>setpriv --pdeathsig KILL</c> has the kernel do it when the
-/// demo is gone; and what slips through (a demo killed between fork and setpriv) carries <see cref="RunDirectory.Marker"/> and is found by the
-/// next run.
+/// There are three safeguards. <see cref="Dispose"/> kills the remaining children. <c>setpriv --pdeathsig KILL</c> makes the kernel kill
+/// them when the demo dies. If the demo is killed between fork and setpriv, the next run finds the child by
+/// <see cref="RunDirectory.Marker"/>.
 /// </remarks>
 sealed class ChildProcesses(RunDirectory run) : IDisposable
 {
-    // lvm2 lives in sbin, which a plain user's search path leaves out.
+    // lvm2 is installed in sbin, which is not in an ordinary user's PATH.
     static readonly string[] SystemFolders = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
 
     readonly ProcessRunner.Parent parent = new("demo children");
     readonly List<ChildProcess> children = [];
 
-    /// <param name="name">For people, and for the log.</param>
-    /// <exception cref="Refusal">The program is not there or cannot be run.</exception>
+    /// <param name="name">Used in messages, and as the name of the log file.</param>
+    /// <exception cref="Refusal">The process cannot be started.</exception>
     public async Task<ChildProcess> StartAsync(string name, string program, params IEnumerable<string> arguments)
     {
         var process = await SpawnAsync(program, arguments, []);
@@ -30,8 +30,8 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
         return child;
     }
 
-    /// <summary>Runs a program to its end, at most <paramref name="patience"/> long.</summary>
-    /// <exception cref="Refusal">The program is not there, cannot be run, or does not end.</exception>
+    /// <summary>Runs a program and waits for it to exit, for at most <paramref name="patience"/>.</summary>
+    /// <exception cref="Refusal">The process cannot be started, or does not exit in time.</exception>
     public async Task<ToolOutcome> RunAsync(
         string program, IEnumerable<string> arguments, TimeSpan patience, CancellationToken stop, IReadOnlyDictionary<string, string>? environment = null)
     {
@@ -63,7 +63,7 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
             children.Clear();
         }
         parent.Dispose();
-        // Children of children (qemu-img under a node): a node that was killed could not end them.
+        // Also kill grandchildren, such as a node's qemu-img, which a killed node could not stop.
         Leftovers.KillChildren(run.Path);
     }
 
@@ -72,7 +72,7 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
         [
             (RunDirectory.Marker, run.Path),
             ("PATH", $"{Environment.GetEnvironmentVariable("PATH")}:{string.Join(':', SystemFolders)}"),
-            // What is set for a node of this machine must not reach the demo's nodes.
+            // Settings for this machine's real node must not reach the demo's nodes.
             .. Environment.GetEnvironmentVariables().Keys.Cast<string>()
                 .Where(name => name.StartsWith("SPM__", StringComparison.OrdinalIgnoreCase)).Select(name => (name, (string?)null)),
             .. environment,
@@ -81,7 +81,7 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
     static async Task LogAsync(Process process, string path)
     {
         await using var log = new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, 1);
-        // Both pipes are emptied: a full one would stop the child in the middle of its work.
+        // Drain both pipes, because a full one would block the child.
         await Task.WhenAll(process.StandardError.BaseStream.CopyToAsync(log), process.StandardOutput.BaseStream.CopyToAsync(log));
     }
 }

@@ -2,14 +2,14 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>What all nodes say of themselves and their guests, looked at over and over; the last words of a dead node stay.</summary>
+/// <summary>Polls every node for its status and guests. A dead node's last reply is kept.</summary>
 sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
 {
     public const string Leading = "leading";
 
     static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A node that hangs must not keep the others from being looked at.</summary>
+    /// <summary>A hung node must not block the polling of the others.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     readonly long began = Stopwatch.GetTimestamp();
@@ -19,7 +19,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
 
     public ExtendLog Extends { get; } = new();
 
-    /// <summary>Since the watch began.</summary>
+    /// <summary>The time since this watch was created.</summary>
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(began);
 
     public IEnumerable<NodeProcess> Alive => nodes.Where(node => !node.Process.HasExited);
@@ -34,7 +34,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         lock (last) return last.GetValueOrDefault(node.HostId).Guests ?? [];
     }
 
-    /// <summary>The living node that leads, if any does.</summary>
+    /// <summary>The running node that is SPM, if any.</summary>
     public NodeProcess? Leader => Alive.FirstOrDefault(node => IsLeading(StatusOf(node)));
 
     public static bool IsLeading(StatusReply? status) => string.Equals(status?.Role, Leading, StringComparison.OrdinalIgnoreCase);
@@ -59,7 +59,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
 
     public Task LookAsync(CancellationToken stop) => Task.WhenAll(Alive.Select(node => LookAsync(node, stop)));
 
-    /// <exception cref="Refusal">Not within <paramref name="patience"/>, or a node ended meanwhile.</exception>
+    /// <exception cref="Refusal">The condition was not met within <paramref name="patience"/>, or a node exited.</exception>
     public async Task WaitForAsync(string what, Func<ClusterWatch, bool> reached, TimeSpan patience, CancellationToken stop)
     {
         var waiting = Stopwatch.GetTimestamp();
@@ -91,7 +91,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         }
         catch (Exception silent) when (silent is Refusal or OperationCanceledException && !stop.IsCancellationRequested)
         {
-            // It may be dead or busy; what it said last stays on the screen, and whoever waits for it has a limit of its own.
+            // The node is dead or busy. Keep its last status; callers that wait for it have their own timeouts.
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>What there is to see of a run: rows of text for a table or for lines.</summary>
+/// <summary>The state of a demo run as rows of text, for the live table or the plain output.</summary>
 sealed class DemoBoard
 {
     public static readonly string[] HostColumns = ["host", "role", "epoch", "lease margin", "commits"];
@@ -10,7 +10,7 @@ sealed class DemoBoard
 
     public IReadOnlyList<DemoGuest> Guests { get; set; } = [];
 
-    /// <summary>The host that was killed on purpose; others that are gone ended in good order or did not.</summary>
+    /// <summary>The host that the demo killed deliberately, as opposed to one that exited.</summary>
     public NodeProcess? Killed { get; set; }
 
     readonly Dictionary<string, GuestDiskReply> lastDisks = [];
@@ -52,7 +52,7 @@ sealed class DemoBoard
         }
     }
 
-    /// <summary>A guest that is off is shown as it was last seen.</summary>
+    /// <summary>Returns the guest's disk, or its last known state once the guest has stopped.</summary>
     GuestDiskReply? DiskOf(DemoGuest guest)
     {
         if (Cluster?.GuestsOf(guest.Host).FirstOrDefault(reply => reply.Name == guest.Name)?.Disks.FirstOrDefault() is { } disk)

@@ -2,7 +2,7 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>One guest: a thin volume on one host, a real QEMU that has it open, the node watching that QEMU, and what the guest writes.</summary>
+/// <summary>A demo guest: a thin volume on one host, a real QEMU that the node watches, and the writer that generates its I/O.</summary>
 sealed class DemoGuest : IAsyncDisposable
 {
     readonly DemoQemu qemu;
@@ -20,7 +20,7 @@ sealed class DemoGuest : IAsyncDisposable
     public PatternData Pattern { get; }
     public GuestWriter Writer { get; }
 
-    /// <param name="name">Short: part of socket names.</param>
+    /// <param name="name">Must be short, because it is part of socket paths.</param>
     public static async Task<DemoGuest> StartAsync(
         ChildProcesses children, RunDirectory run, NodeProcess host, string name, long virtualBytes, WritePlan plan, CancellationToken stop)
     {
@@ -49,7 +49,7 @@ sealed class DemoGuest : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the guest in good order and gives the volume back; what it wrote stays.</summary>
+    /// <summary>Shuts the guest down cleanly and deactivates its volume, which keeps its data.</summary>
     public async Task ShutDownAsync(CancellationToken stop)
     {
         await disk.DisposeAsync();

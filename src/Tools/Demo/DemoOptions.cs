@@ -1,11 +1,16 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>What the user asked of the demo.</summary>
+/// <summary>The options of <c>spm demo</c>.</summary>
 /// <param name="Hosts">Node processes, 2 to 16.</param>
-/// <param name="Writing">How long the guests write before their last quarter is let loose; the SPM is killed after a third of it.</param>
-/// <param name="Lun">A file or block device to use instead of a sparse file of the demo's own; must be empty. On files: a directory that gets the domain.</param>
-/// <param name="Keep">Where the LUN and the logs stay; null: everything is removed at the end.</param>
-/// <param name="Json">Nothing on stdout but the summary, as one line.</param>
+/// <param name="Writing">
+/// The duration of the paced writes, after which the last quarter of the data is written at full speed. The SPM is killed after a third of
+/// this time.
+/// </param>
+/// <param name="Lun">
+/// An empty file or block device to use instead of a temporary sparse file. For a file domain, the directory in which to create it.
+/// </param>
+/// <param name="Keep">The directory in which to keep the LUN and the logs; null removes them at the end.</param>
+/// <param name="Json">Print only the summary on stdout, as one line of JSON.</param>
 public sealed record DemoOptions(int Hosts, TimeSpan Writing, string? Lun, string? Keep, bool Json)
 {
     /// <summary>The domain is a directory instead of a LUN.</summary>
@@ -17,7 +22,7 @@ public sealed record DemoOptions(int Hosts, TimeSpan Writing, string? Lun, strin
     public const int DefaultHosts = 3;
     public const int DefaultSeconds = 30;
 
-    /// <exception cref="Refusal">A value that cannot work, with the range that does.</exception>
+    /// <exception cref="Refusal">A value is out of range.</exception>
     public DemoOptions Validated()
     {
         if (Hosts is < 2 or > 16)

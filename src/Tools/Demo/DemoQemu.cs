@@ -6,17 +6,17 @@ using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>One real QEMU without a machine: the guest's disk as qcow2 over a node's NBD socket, and QEMU's own export of it.</summary>
+/// <summary>A real QEMU with <c>-machine none</c>. It opens the guest's volume as qcow2 and exports the disk over NBD.</summary>
 /// <remarks>
-/// Two monitors, since a QMP socket serves one client at a time: the node watches through one, this object commands through the other.
-/// Writes enter through the export; with HMP's qemu-io they would block every monitor while the volume is extended.
+/// There are two monitors, because a QMP socket serves one client at a time: one for the node and one for this object. Writes go through
+/// the NBD export, because HMP's qemu-io would block every monitor while the volume is extended.
 /// </remarks>
 sealed class DemoQemu : IAsyncDisposable
 {
     /// <summary>QEMU limits node names to 31 characters.</summary>
     const string DiskNode = "disk", Export = "disk";
 
-    /// <summary>Any would do: there is no machine in it. This is the one that a host has.</summary>
+    /// <summary>Any emulator works with <c>-machine none</c>; the native one is the most likely to be installed.</summary>
     static readonly (string Program, string Package) emulator = RuntimeInformation.ProcessArchitecture == Architecture.Arm64
         ? ("qemu-system-aarch64", "qemu-system-arm") : ("qemu-system-x86_64", "qemu-system-x86");
 
@@ -30,9 +30,9 @@ sealed class DemoQemu : IAsyncDisposable
     /// <summary>The QMP socket that is free for the node.</summary>
     public string WatchSocket { get; }
 
-    /// <param name="name">Short: part of socket names.</param>
-    /// <param name="blockDevice">What the activation printed.</param>
-    /// <exception cref="Refusal">QEMU is missing or does not open the volume; its own words are told.</exception>
+    /// <param name="name">Must be short, because it is part of socket paths.</param>
+    /// <param name="blockDevice">The <c>-blockdev</c> options from the volume's activation.</param>
+    /// <exception cref="Refusal">QEMU is missing or cannot open the volume; the message includes its output.</exception>
     public static async Task<DemoQemu> StartAsync(
         ChildProcesses children, RunDirectory run, string name, string blockDevice, CancellationToken stop)
     {
@@ -54,8 +54,8 @@ sealed class DemoQemu : IAsyncDisposable
     /// <summary>The guest's disk as the guest sees it.</summary>
     public Task<NbdClient> OpenDiskAsync(CancellationToken stop) => NbdClient.ConnectAsync(exportSocket, Export, stop);
 
-    /// <summary>Closes the image in good order and ends QEMU.</summary>
-    /// <exception cref="Refusal">It did not end in time.</exception>
+    /// <summary>Closes the image cleanly and quits QEMU.</summary>
+    /// <exception cref="Refusal">QEMU failed, or did not exit in time.</exception>
     public async Task QuitAsync(CancellationToken stop)
     {
         await ExecuteAsync("block-export-del", json => json.WriteString("id", Export), stop);

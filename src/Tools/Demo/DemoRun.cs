@@ -1,10 +1,10 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>The verb's frame: what earlier runs left is removed, the show runs, the summary is printed.</summary>
+/// <summary>Removes the leftovers of earlier runs, runs the demo and prints its summary.</summary>
 static class DemoRun
 {
-    /// <returns>The process' exit code: 0 only if all held.</returns>
-    /// <exception cref="Refusal">Something could not even be tried, with the reason.</exception>
+    /// <returns>The exit code: 0 only if all checks passed.</returns>
+    /// <exception cref="Refusal">The demo could not be run to its end.</exception>
     public static async Task<int> RunAsync(DemoOptions options, CancellationToken stop)
     {
         IDemoView view = options.Json || Console.IsOutputRedirected ? new PlainView() : new LiveView();

@@ -2,18 +2,18 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>One run from the empty LUN to the verdict, step by step as a person would tell it.</summary>
+/// <summary>The steps of one demo run, from the empty LUN to the final verification.</summary>
 sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunDirectory run, ChildProcesses children)
 {
-    /// <summary>Two guests' gibibytes, their images' own tables, and what a domain's special volumes are initialised with.</summary>
+    /// <summary>Covers 1 GiB for each of two guests, their qcow2 metadata, and the initial contents of the special volumes.</summary>
     public const long NeededBytes = 3L << 30;
 
     const long LunBytes = 24L << 30, VirtualBytes = 8L << 30;
 
-    /// <summary>The old SPM dies after this share of the writing time.</summary>
+    /// <summary>The SPM is killed after this fraction of the writing time.</summary>
     const double KillAfter = 1.0 / 3;
 
-    /// <summary>A look at the last renewal, 3 s of silence, and the takeover.</summary>
+    /// <summary>The time to observe the last renewal, plus 3 s of silence, plus the takeover.</summary>
     const double QuickBoundSeconds = 6;
 
     static readonly LeaseTiming Demo = new(TimeSpan.FromSeconds(1), TimeSpan.Zero), Usual = new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
@@ -38,7 +38,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             view.Say($"{cluster.Leader!.Name} is the SPM, epoch {cluster.StatusOf(cluster.Leader)!.Epoch}");
             var bound = options.IsQuick ? QuickBoundSeconds : cluster.StatusOf(cluster.Leader)!.FailoverBoundSeconds;
             var killAfter = options.Writing * KillAfter;
-            // A short --seconds must still leave guests writing when the next SPM comes.
+            // Even with a short --seconds, the guests must still be writing when the next SPM takes over.
             var paced = TimeSpan.FromSeconds(Math.Max(options.Writing.TotalSeconds, killAfter.TotalSeconds + bound + 3));
             await StartGuestsAsync(cluster, WritePlan.Demo(paced), guests, stop);
 
@@ -96,7 +96,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             await using var file = new FileStream(lun, FileMode.CreateNew, FileAccess.Write);
             file.SetLength(LunBytes);
         }
-        // The verb refuses a device that holds anything, and says what it found.
+        // 'spm domain create' refuses a device that is not empty, and reports what it found.
         string[] settings = options.IsQuick ? ["--takeover", "quick"] : ["--io-timeout", "1", "--watchdog-timeout", "0"];
         var created = await children.RunAsync(
             NodeProcess.ProgramPath, ["domain", "create", "--lun", lun, .. settings], TimeSpan.FromMinutes(2), stop);

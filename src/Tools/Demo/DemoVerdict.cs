@@ -5,7 +5,10 @@ using OvirtSpm.Tools.Demo.Verification;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>What independent tools find when the guests are off: images and contents, leases while they are held, the volume group at rest.</summary>
+/// <summary>
+/// Verifies the pool with independent tools after the guests have stopped: first the images and their contents, then the leases while they
+/// are held, and the volume group after the nodes have exited.
+/// </summary>
 sealed class DemoVerdict(
     ChildProcesses children, RunDirectory run, ClusterWatch cluster, string lun, IDemoView view, List<string> broken)
 {
@@ -32,7 +35,7 @@ sealed class DemoVerdict(
         var report = lvm is null ? null : await ReportAsync(lvm, leader.Domain, stop);
         await LookAtLeasesAsync(isDirectory ? new((Path.Combine(lun, "dom_md/ids"), 0), (Path.Combine(lun, "dom_md/leases"), 0)) : await PlacesAsync(report), leader, members, stop);
 
-        // The leader last: a follower that is still there would take over, and the epoch on disk would be another one.
+        // Stop the SPM last, or a remaining follower would take over and change the epoch on disk.
         var alive = cluster.Alive.ToList();
         await EndAsync(alive.Where(node => node.HostId != leader.HostId));
         await EndAsync(alive.Where(node => node.HostId == leader.HostId));
@@ -73,7 +76,7 @@ sealed class DemoVerdict(
     {
         if (await SanlockCheck.RunAsync(new Sanlock(children), places, leader, members, stop) is not { } facts)
         {
-            // No distribution needs it for anything else: whoever has only the program misses nothing that the pool needs.
+            // Skip instead of failing: the pool does not need sanlock, so it is often not installed.
             skipped.Add(new("sanlock", "it is not installed; install the package sanlock, or set SPM_SANLOCK to the program", false));
             view.Say("skipped  sanlock: it is not installed");
             return;
@@ -84,7 +87,7 @@ sealed class DemoVerdict(
         }
     }
 
-    /// <summary>Without lvm2 our own reader tells where to look; what sanlock finds there is as independent as before.</summary>
+    /// <summary>Without lvm2, our own reader supplies the offsets. sanlock's check of the leases there is still independent.</summary>
     async Task<(long Ids, long Leases)> OwnPlacesAsync()
     {
         using var opened = LunAccess.OpenLun(lun, readOnly: true);
@@ -106,7 +109,7 @@ sealed class DemoVerdict(
         return LvmReport.Parse(lvs, await lvm.ListDevices(stop));
     }
 
-    /// <summary>A block device is looked at as it is, a file through a loop device.</summary>
+    /// <summary>Makes the LUN available to lvm2 as a block device. Without permission for a loop device, skips the lvm2 checks.</summary>
     VerificationDevice? OpenDevice()
     {
         try

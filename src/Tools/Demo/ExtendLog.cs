@@ -1,17 +1,17 @@
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>The extends that the nodes report, each with the span of time in which it must have happened.</summary>
-/// <remarks>A node tells latencies, not instants; looking often bounds the instant from both sides.</remarks>
+/// <remarks>Nodes report latencies but no timestamps, so frequent polling supplies a lower and an upper bound.</remarks>
 sealed class ExtendLog
 {
     readonly Dictionary<(string Guest, string Volume), (int Count, TimeSpan LookedAt)> seen = [];
     readonly List<Extend> extends = [];
 
-    /// <param name="NotBefore">Since the run began: the earliest instant at which its threshold event can have arrived.</param>
-    /// <param name="NotAfter">The latest instant at which the guest can have got the space.</param>
+    /// <param name="NotBefore">The earliest time, since the run began, at which the threshold event can have arrived.</param>
+    /// <param name="NotAfter">The latest time at which the guest can have received the space.</param>
     sealed record Extend(double Milliseconds, TimeSpan NotBefore, TimeSpan NotAfter);
 
-    /// <param name="now">Since the run began, read after the reply came.</param>
+    /// <param name="now">The time since the run began, taken after the reply arrived.</param>
     public void Observe(IEnumerable<GuestReply> guests, TimeSpan now)
     {
         lock (extends)

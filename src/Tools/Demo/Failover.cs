@@ -1,19 +1,21 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Kills the SPM as a power cut would and measures until another one has a durable commit.</summary>
-/// <param name="KilledAt">Since the watch began.</param>
-/// <param name="RecoveredAt">When a survivor first said that it leads, which it says once its takeover commit is durable; null: it did not.</param>
+/// <summary>Kills the SPM with SIGKILL and measures the time until its successor's first durable commit.</summary>
+/// <param name="KilledAt">The time of the kill, on the <see cref="ClusterWatch.Elapsed"/> clock.</param>
+/// <param name="RecoveredAt">
+/// When another node first reported that it is SPM, which it does once its takeover commit is durable; null if none did.
+/// </param>
 sealed record Failover(NodeProcess Killed, NodeProcess? Successor, TimeSpan KilledAt, TimeSpan? RecoveredAt, double BoundSeconds)
 {
     static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
 
     public double? Seconds => RecoveredAt is { } recovered ? Math.Round((recovered - KilledAt).TotalSeconds, 3) : null;
 
-    /// <summary>Waits at most three times the bound: what takes longer has failed, by how much is of no interest.</summary>
+    /// <summary>Gives up after three times the failover bound, by which time the check has clearly failed.</summary>
     public static async Task<Failover> RunAsync(ClusterWatch cluster, DemoBoard board, CancellationToken stop)
     {
         var leader = cluster.Leader ?? throw Refusal.Unavailable("no host is the SPM, so there is none to kill.");
-        // Asked afresh: a successor must lead with a higher epoch than the last one the victim had.
+        // Query the current epoch instead of using the cached one: the successor's must be higher.
         var before = await leader.Api.StatusAsync().WaitAsync(stop);
         var killedAt = cluster.Elapsed;
         leader.Process.Kill();

@@ -3,7 +3,7 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Plays the guest: writes the pattern through QEMU's own export and measures what a guest would feel.</summary>
+/// <summary>Simulates a guest: writes the pattern through QEMU's NBD export, and records latencies and errors.</summary>
 sealed class GuestWriter(NbdClient disk, PatternData pattern, WritePlan plan)
 {
     readonly Lock gate = new();
@@ -12,7 +12,7 @@ sealed class GuestWriter(NbdClient disk, PatternData pattern, WritePlan plan)
     long errors;
     double slowestMilliseconds;
 
-    /// <summary>Acknowledged to the guest.</summary>
+    /// <summary>The bytes acknowledged to the guest.</summary>
     public long WrittenBytes => Interlocked.Read(ref writtenBytes);
 
     public long TotalBytes => plan.TotalBytes;
@@ -24,20 +24,20 @@ sealed class GuestWriter(NbdClient disk, PatternData pattern, WritePlan plan)
         get { lock (gate) return slowestMilliseconds; }
     }
 
-    /// <summary>The first error, for people.</summary>
+    /// <summary>A description of the first error.</summary>
     public string? FirstError { get; private set; }
 
-    /// <summary>Begins no further write; what is under way is finished and flushed.</summary>
+    /// <summary>Stops issuing new writes; those in progress are completed and flushed.</summary>
     public void FinishEarly()
     {
         lock (gate) nextOffset = plan.TotalBytes;
     }
 
-    /// <summary>Writes what is to be there before anybody watches.</summary>
+    /// <summary>Writes the initial data, before the node watches the guest.</summary>
     public Task WriteHeadAsync(CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, plan.Depth).Select(_ => WorkAsync(plan.HeadBytes, 0, Task.CompletedTask, stop)));
 
-    /// <param name="letLoose">The unpaced part begins after the paced time and not before this has completed.</param>
+    /// <param name="letLoose">The unpaced writes wait for this task as well as for the paced time.</param>
     public async Task RunAsync(Task letLoose, CancellationToken stop)
     {
         var began = Stopwatch.GetTimestamp();

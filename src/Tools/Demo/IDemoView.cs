@@ -1,11 +1,11 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Where people see what happens.</summary>
+/// <summary>Displays the demo's progress.</summary>
 interface IDemoView
 {
-    /// <summary>Something happened, one sentence.</summary>
+    /// <summary>Shows a one-line message.</summary>
     void Say(string what);
 
-    /// <summary>The run goes on; looked at until <paramref name="run"/> ends.</summary>
+    /// <summary>Keeps displaying the board until <paramref name="run"/> completes.</summary>
     Task<T> ShowAsync<T>(DemoBoard board, Func<Task<T>> run);
 }

@@ -1,16 +1,16 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Finds what a killed run left behind and removes exactly that.</summary>
+/// <summary>Removes the processes and directories that killed runs left behind.</summary>
 /// <remarks>
-/// A process is a leftover when the environment it was started with names a run directory of ours whose owner is dead: nothing but that run
-/// ever writes that path there. Loop devices need no search: they are opened so that the kernel detaches them with their last user.
+/// A process is a leftover if its initial environment names one of our run directories whose owner is dead; only that run sets this value.
+/// Loop devices need no cleanup, because the kernel detaches them when their last user closes them.
 /// </remarks>
 static class Leftovers
 {
-    /// <summary>A directory without an owner may be one that is being made right now; after this long it is not.</summary>
+    /// <summary>A directory without an owner file may still be being created, until it reaches this age.</summary>
     static readonly TimeSpan Newborn = TimeSpan.FromMinutes(1);
 
-    /// <param name="told">One line for each thing removed.</param>
+    /// <param name="told">Receives one line for each item removed.</param>
     public static void Remove(Action<string> told)
     {
         foreach (var directory in RunDirectory.Places().SelectMany(place => Directory.EnumerateDirectories(place, RunDirectory.Prefix + "*")))
@@ -31,7 +31,7 @@ static class Leftovers
     public static IReadOnlyList<int> KillChildren(string directory)
     {
         var killed = new List<int>();
-        // Again and again, since what is killed may have started something just before.
+        // Repeat until none is found, because a process may have forked just before it was killed.
         for (var before = -1; before != killed.Count;)
         {
             before = killed.Count;

@@ -3,7 +3,7 @@ using Spectre.Console.Rendering;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>A table on a terminal that follows the run.</summary>
+/// <summary>Shows the run as a continuously updated table on a terminal.</summary>
 sealed class LiveView : IDemoView
 {
     const int ShownSentences = 14;

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>The last words of a child, for the message about its end.</summary>
+/// <summary>Reads the end of a child's log, for the message about its exit.</summary>
 static class LogTail
 {
     const int LongestBytes = 1500;

@@ -3,7 +3,7 @@ using OvirtSpm.Api.Client;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>One host of the demo: a node process of its own and its HTTP interface.</summary>
+/// <summary>One host of the demo: a node process and its API client.</summary>
 sealed class NodeProcess : IDisposable
 {
     NodeProcess(int hostId, string name, ChildProcess process, NodeClient api) =>
@@ -15,11 +15,11 @@ sealed class NodeProcess : IDisposable
     public NodeClient Api { get; }
 
     /// <summary>Starts the node and waits until it answers.</summary>
-    /// <exception cref="Refusal">It ended, or does not answer in time; the end of its log is told.</exception>
+    /// <exception cref="Refusal">The node exited, or did not open its API in time; the message includes the end of its log.</exception>
     public static async Task<NodeProcess> StartAsync(ChildProcesses children, RunDirectory run, string lun, int hostId, CancellationToken stop, string? name = null, params string[] options)
     {
         var state = run.At(name ?? $"{hostId}");
-        // A configuration of its own: that of a node installed on this machine is none of the demo's business.
+        // Use a separate configuration file, so that the settings of an installed node are not read.
         var config = state + ".json";
         name ??= $"host{hostId}";
         await File.WriteAllTextAsync(config, JsonSerializer.Serialize(new { RunDirectory = state }), stop);
@@ -30,7 +30,7 @@ sealed class NodeProcess : IDisposable
         return new(hostId, name, process, new NodeClient(url.EndsWith('/') ? url : url + "/", TimeSpan.FromMinutes(1)));
     }
 
-    /// <summary>This very program: the demo shows what is installed, not something beside it.</summary>
+    /// <summary>The running executable, so that the demo's nodes are of the same build.</summary>
     public static string ProgramPath => Environment.ProcessPath ?? throw new InvalidOperationException("this process has no executable");
 
     public Task<VolumeReply> CreateVolumeAsync(CreateVolumeRequest request, CancellationToken stop) =>

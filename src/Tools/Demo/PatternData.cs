@@ -2,17 +2,17 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Contents that say where they belong: every 16 bytes name their volume and their offset.</summary>
+/// <summary>A self-describing test pattern: every 16-byte cell encodes its volume and offset.</summary>
 /// <remarks>
 /// <code>
-/// 0 u64 offset of these 16 bytes in the guest's disk, exclusive-or the volume's tag
-/// 8 u64 (offset + tag) × 0x9E3779B97F4A7C15: a second witness, so that one flipped bit cannot turn one place into another
+/// 0 u64 the cell's offset in the guest's disk, XOR the volume's tag
+/// 8 u64 (offset + tag) × 0x9E3779B97F4A7C15: a check word, so that a flipped bit cannot produce another valid cell
 /// </code>
-/// Little-endian on every machine this runs on. A misplaced extent is therefore not only noticed but named.
+/// The words are little-endian on all supported machines. Misplaced data thus reveals the offset that it belongs to.
 /// </remarks>
 public sealed class PatternData
 {
-    /// <summary>Offsets and lengths are multiples of this, bytes.</summary>
+    /// <summary>Offsets and lengths must be multiples of this size.</summary>
     public const int CellBytes = 16;
 
     const ulong Multiplier = 0x9E3779B97F4A7C15;
@@ -24,7 +24,7 @@ public sealed class PatternData
         Span<byte> bytes = stackalloc byte[16];
         volume.TryWriteBytes(bytes);
         var words = MemoryMarshal.Cast<byte, ulong>(bytes);
-        // Odd and with high bits set: neither word of the first cell may be zero, zeros are what a hole reads as.
+        // Set the lowest and highest bits so that neither word of the first cell is zero, which would look like a hole.
         tag = (words[0] ^ System.Numerics.BitOperations.RotateLeft(words[1], 23)) | 0x8000_0000_0000_0001;
     }
 
@@ -41,7 +41,7 @@ public sealed class PatternData
         }
     }
 
-    /// <returns>Where in <paramref name="found"/> the first byte cell is that does not belong there; −1 when all do.</returns>
+    /// <returns>The byte index of the first incorrect cell in <paramref name="found"/>, or −1 if all are correct.</returns>
     public int FirstWrong(long offset, ReadOnlySpan<byte> found)
     {
         var words = Words(offset, found);

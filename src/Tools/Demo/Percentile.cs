@@ -2,7 +2,7 @@ namespace OvirtSpm.Tools.Demo;
 
 static class Percentile
 {
-    /// <summary>The smallest value that at least this share of all values does not exceed; null of nothing.</summary>
+    /// <summary>Returns the nearest-rank percentile for a share from 0 to 1, or null if there are no values.</summary>
     public static double? Of(IReadOnlyList<double> values, double share)
     {
         if (values.Count == 0)

@@ -2,20 +2,20 @@ using System.Security.Cryptography;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Everything a run leaves in the file system while it runs: sockets, states, and its data unless that is kept.</summary>
+/// <summary>A run's temporary files: sockets, node state and, without --keep, its data.</summary>
 /// <remarks>
-/// Lives directly in a temporary directory under a name that <see cref="Leftovers"/> finds. Its file <c>owner</c> names the process and
-/// the boot; its children carry <see cref="Marker"/> with the directory's path in the environment they were started with.
+/// It is created directly in a temporary directory, with a prefix that <see cref="Leftovers"/> searches for. Its <c>owner</c> file
+/// identifies the process and the boot. Child processes have its path in the <see cref="Marker"/> environment variable.
 /// </remarks>
 sealed class RunDirectory : IDisposable
 {
     public const string Prefix = "spm-demo-";
     public const string OwnerFile = "owner";
 
-    /// <summary>Environment variable of every child: which run it belongs to.</summary>
+    /// <summary>The environment variable that identifies a child's run.</summary>
     public const string Marker = "SPM_DEMO_RUN";
 
-    /// <summary>A Unix socket's path is short, a node takes 103 bytes of it: <c>/N/</c>, a uuid, <c>/</c>, a uuid and <c>.sock</c> follow.</summary>
+    /// <summary>A node limits socket paths to 103 bytes, and <c>/N/UUID/UUID.sock</c> is appended to this path.</summary>
     const int LongestPath = 22;
 
     const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -24,20 +24,20 @@ sealed class RunDirectory : IDisposable
 
     RunDirectory(string path, string data) => (Path, Data) = (path, data);
 
-    /// <summary>Sockets and states of nodes.</summary>
+    /// <summary>The directory for sockets and node state.</summary>
     public string Path { get; }
 
-    /// <summary>The LUN and the logs.</summary>
+    /// <summary>The directory for the LUN and the logs.</summary>
     public string Data { get; }
 
-    /// <summary>Where runs may be, the preferred place first.</summary>
+    /// <summary>The possible parent directories of runs, in order of preference.</summary>
     public static IEnumerable<string> Places()
     {
         var chosen = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetTempPath());
         return new[] { chosen, "/tmp", "/var/tmp" }.Distinct().Where(Directory.Exists);
     }
 
-    /// <param name="keep">The data stays there; null: it goes to the temporary directory and is removed.</param>
+    /// <param name="keep">The directory in which to keep the data; null uses a temporary one.</param>
     /// <exception cref="Refusal">A kept directory that already holds a LUN, or too little space.</exception>
     public static RunDirectory Create(string? keep, long neededBytes)
     {
@@ -49,7 +49,7 @@ sealed class RunDirectory : IDisposable
         var place = Places().FirstOrDefault(place => place.Length + 1 + name.Length <= LongestPath)
             ?? throw Refusal.Unavailable("no temporary directory has a short enough path: create /tmp, since the paths of Unix sockets are limited.");
         var path = System.IO.Path.Combine(place, name);
-        // A TMPDIR with a long path is taken for what it was set for, the data.
+        // Even if TMPDIR is too long for sockets, it is still used for the data.
         var run = new RunDirectory(path, keep is null ? System.IO.Path.Combine(Places().First(), name) : System.IO.Path.GetFullPath(keep));
         try
         {
@@ -68,7 +68,7 @@ sealed class RunDirectory : IDisposable
         }
     }
 
-    /// <summary>A short path: for sockets and for what is removed in any case.</summary>
+    /// <summary>Returns a short path, for sockets and for files that are never kept.</summary>
     public string At(string name) => System.IO.Path.Combine(Path, name);
 
     public string Log(string name) => System.IO.Path.Combine(Data, name + ".log");

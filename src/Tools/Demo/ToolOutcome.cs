@@ -1,17 +1,17 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>How a tool ended and what it said.</summary>
+/// <summary>A tool's exit code and output.</summary>
 sealed record ToolOutcome(int ExitCode, string Output, string Errors)
 {
-    /// <summary>setpriv's exit code for a program that is not there.</summary>
+    /// <summary>setpriv's exit code if the program is not found.</summary>
     public const int Missing = 127;
 
     public bool IsMissing => ExitCode == Missing;
 
-    /// <summary>What a verb of this program said on stderr, without its name in front.</summary>
+    /// <summary>The error message of an spm command, without its "spm: " prefix.</summary>
     public string Words => Errors.Trim() is var said && said.StartsWith("spm: ", StringComparison.Ordinal) ? said["spm: ".Length..] : Excerpt;
 
-    /// <summary>The end of what it said, one line, for a message.</summary>
+    /// <summary>The end of the tool's output as one line, for error messages.</summary>
     public string Excerpt
     {
         get

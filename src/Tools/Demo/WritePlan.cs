@@ -1,10 +1,12 @@
 namespace OvirtSpm.Tools.Demo;
 
 /// <summary>What a guest writes and when. Sizes are bytes.</summary>
-/// <param name="TotalBytes">From the disk's start on, without gaps; a multiple of <paramref name="RequestBytes"/>.</param>
-/// <param name="PacedBytes">So many are spread evenly over <paramref name="PacedTime"/>; the rest is written as fast as it goes.</param>
+/// <param name="TotalBytes">The amount to write, contiguously from offset 0; a multiple of <paramref name="RequestBytes"/>.</param>
+/// <param name="PacedBytes">
+/// Writes below this offset are spread evenly over <paramref name="PacedTime"/>; the rest run at full speed.
+/// </param>
 /// <param name="Depth">Requests in flight.</param>
-/// <param name="HeadBytes">So many are written before the guest is watched, as fast as it goes; the pace begins behind them.</param>
+/// <param name="HeadBytes">The amount written at full speed before the guest is watched. Pacing starts at this offset.</param>
 sealed record WritePlan(long TotalBytes, long PacedBytes, TimeSpan PacedTime, int RequestBytes, int Depth, long HeadBytes = 0)
 {
     public const int OneGibibyte = 1 << 30;

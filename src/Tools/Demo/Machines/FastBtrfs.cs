@@ -14,7 +14,7 @@ sealed class FastBtrfs : IFastDisk
 
     public LocalPlace Domain => new BtrfsPlace(Folder);
 
-    /// <param name="disk">Is this one's from here on.</param>
+    /// <param name="disk">The result takes ownership of this device.</param>
     public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
     {
         var made = new FastBtrfs(disk, run.At("fast"));
@@ -35,7 +35,7 @@ sealed class FastBtrfs : IFastDisk
         return new VerifiedFact("btrfs check", code == 0 ? "the file system has no errors" : complaint.Trim(), code == 0);
     }
 
-    /// <remarks>Its mount goes with the process' own mounts.</remarks>
+    /// <remarks>No unmount is needed: the mount disappears with the process's mount namespace.</remarks>
     public ValueTask DisposeAsync()
     {
         disk.Dispose();

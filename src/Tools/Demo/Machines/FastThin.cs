@@ -5,7 +5,10 @@ using OvirtSpm.Storage.LvmThin;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 
-/// <remarks>The kernel has one set of volume groups, whoever mounts what. So the group is named after its process, and the next one removes it if this one was killed.</remarks>
+/// <remarks>
+/// Volume groups are not confined to a mount namespace. The group is therefore named after this process, so that the next run can remove it
+/// if this one is killed.
+/// </remarks>
 sealed class FastThin : IFastDisk
 {
     const string Package = "lvm2";
@@ -21,7 +24,7 @@ sealed class FastThin : IFastDisk
 
     public LocalPlace Domain => new ThinPlace(group);
 
-    /// <param name="disk">Is this one's from here on.</param>
+    /// <param name="disk">The result takes ownership of this device.</param>
     public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
     {
         var made = new FastThin(disk, RunDirectory.Prefix + $"{ProcessIdentity.Own}".Replace(' ', '-'), run.At("fast"));
@@ -38,7 +41,10 @@ sealed class FastThin : IFastDisk
         }
     }
 
-    /// <summary>Groups of runs that were killed. A name alone does not say that: somebody may have given it to a group on a real disk.</summary>
+    /// <summary>
+    /// Removes the volume groups of killed runs. They must also be on a single loop device, because a group on a real disk could have such
+    /// a name.
+    /// </summary>
     public static async Task RemoveLeftoversAsync(Action<string> told)
     {
         foreach (var name in (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "vg_name")).Split('\n', StringSplitOptions.TrimEntries).Where(name => name.StartsWith(RunDirectory.Prefix, StringComparison.Ordinal)))
@@ -78,7 +84,7 @@ sealed class FastThin : IFastDisk
         disk.Dispose();
     }
 
-    /// <summary>A file system in a volume of the domain, for overlays.</summary>
+    /// <summary>Creates and mounts a file system for the overlays, on a volume of the domain.</summary>
     async Task MountAsync()
     {
         await using var pool = Domain.Open();

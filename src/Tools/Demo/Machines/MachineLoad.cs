@@ -2,15 +2,19 @@ using System.Text;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 
-/// <summary>What a machine does in its day, played by qemu-io past the page cache: it reads its programs, writes logs and temporary files, and its home.</summary>
+/// <summary>
+/// Simulates a VM's workload with qemu-io and direct I/O: it reads its programs, and writes logs, temporary files and its home directory.
+/// </summary>
 static class MachineLoad
 {
-    /// <summary>Of the template; each MiB is full of a value of its own.</summary>
+    /// <summary>The size of the template's data. Each MiB is filled with a distinct byte value.</summary>
     public const int TemplateMib = 160;
 
     const int Reads = 500, Logs = 120, Homes = 20, PieceKib = 64;
 
-    /// <summary>The same programs for all, in another order for each.</summary>
+    /// <summary>
+    /// All machines read from the same template, each starting at a different offset, then write their logs and read them back.
+    /// </summary>
     static IEnumerable<string> Disk(int machine) =>
         Enumerable.Range(0, Reads).Select(number => (number * 37 + machine * 11) % (TemplateMib * 1024 / PieceKib))
             .Select(piece => $"read -P {Value(piece * PieceKib / 1024)} {piece * PieceKib}k {PieceKib}k")
@@ -23,7 +27,7 @@ static class MachineLoad
         PlayAsync(image, "qcow2", Enumerable.Range(0, TemplateMib).Select(mib => $"write -P {Value(mib)} {mib}M 1M"), stop);
 
     /// <param name="home">A file on the shared storage, wherever the machine's own disk is.</param>
-    /// <exception cref="Refusal">Something read back was not what was written.</exception>
+    /// <exception cref="Refusal">qemu-io failed, or read back wrong data.</exception>
     public static async Task RunAsync(int machine, string disk, string format, string home, CancellationToken stop)
     {
         await PlayAsync(disk, format, Disk(machine), stop);

@@ -3,16 +3,16 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 
-/// <summary>Ten machines from one template on this host's own disk, beside the same ten on the shared storage.</summary>
+/// <summary>Compares ten VMs created from one template on local storage with the same ten on shared storage.</summary>
 static class MachinesDemo
 {
     const int Machines = 10;
     const long SharedBytes = 2L << 30, FastBytes = 4L << 30, NeededBytes = 2L << 30;
 
-    /// <summary>Set for the process that has mounts of its own: whatever becomes of it, none is left.</summary>
+    /// <summary>Set in the child process, which has a private mount namespace so that no mounts remain however it exits.</summary>
     const string Inside = "SPM_DEMO_MOUNTS";
 
-    /// <returns>The process' exit code: 0 only if all held.</returns>
+    /// <returns>The exit code: 0 only if all checks passed.</returns>
     public static async Task<int> RunAsync(string kind, DemoOptions options, CancellationToken stop)
     {
         if (options.Lun is { } given)
@@ -52,7 +52,7 @@ static class MachinesDemo
         return summary.Held ? 0 : 1;
     }
 
-    /// <summary>The same command once more, in a mount namespace of its own.</summary>
+    /// <summary>Runs the same command again in a private mount namespace.</summary>
     static async Task<int> AgainAsync(CancellationToken stop)
     {
         var start = new ProcessStartInfo("unshare", ["--mount", "--propagation", "private", "setpriv", "--pdeathsig", "TERM", "--", Environment.ProcessPath!, .. Environment.GetCommandLineArgs()[1..]]);
@@ -119,7 +119,7 @@ static class MachinesDemo
         return LoopDevice.Attach(file, 512, writable: true);
     }
 
-    /// <summary>What people have without this program: each machine is an overlay.</summary>
+    /// <summary>The conventional layout, for comparison: each VM is a qcow2 overlay on the template.</summary>
     static async Task OverlaysAsync(string shared, string place, string template, CancellationToken stop)
     {
         for (var number = 0; number < Machines; number++)

@@ -3,11 +3,13 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 
-/// <summary>What came of many machines from one template; the last line of <c>spm demo --json</c> with <c>--kind btrfs</c> or <c>thin</c>.</summary>
-/// <param name="FetchSeconds">Until the template was on this host.</param>
-/// <param name="CreateSeconds">Until all machines were there then.</param>
-/// <param name="OwnBytes">What the machines took of the disk before they wrote anything.</param>
-/// <param name="Shared">What the shared storage was asked, by where template and machines lie.</param>
+/// <summary>
+/// The results of the local storage demo; the last line of <c>spm demo --json</c> with <c>--kind btrfs</c> or <c>thin</c>.
+/// </summary>
+/// <param name="FetchSeconds">The time to fetch the template to this host.</param>
+/// <param name="CreateSeconds">The time to create all machines after the fetch.</param>
+/// <param name="OwnBytes">The space that the machines used exclusively before their first write.</param>
+/// <param name="Shared">The load on the shared storage for each placement of the template and the disks.</param>
 sealed record MachinesSummary(
     string Kind, int Machines, double FetchSeconds, double CreateSeconds, long OwnBytes, IReadOnlyList<Load> Shared, IReadOnlyList<VerifiedFact> Verified)
 {

@@ -2,17 +2,17 @@ using System.Globalization;
 
 namespace OvirtSpm.Tools.Demo.Machines;
 
-/// <summary>A file system in a file, on a block device of its own that counts what it is asked.</summary>
+/// <summary>A file system on a dedicated loop device, whose I/O is counted.</summary>
 sealed class SharedStorage : IDisposable
 {
     readonly LoopDevice device;
 
     SharedStorage(LoopDevice device, string path) => (this.device, Path) = (device, path);
 
-    /// <summary>Where it is mounted.</summary>
+    /// <summary>The mount point.</summary>
     public string Path { get; }
 
-    /// <summary>Stands for the array or the server that all hosts share.</summary>
+    /// <summary>Creates the stand-in for a shared array or file server.</summary>
     public static async Task<SharedStorage> MakeAsync(string file, string path, long bytes)
     {
         using (var image = File.OpenHandle(file, FileMode.CreateNew, FileAccess.Write))
@@ -26,7 +26,7 @@ sealed class SharedStorage : IDisposable
         return new SharedStorage(device, path);
     }
 
-    /// <summary>What the device was asked while this ran.</summary>
+    /// <summary>Runs an action and returns the device's I/O during it.</summary>
     public async Task<Load> CountAsync(string what, Func<Task> act)
     {
         var before = await ReadAsync();
@@ -37,10 +37,12 @@ sealed class SharedStorage : IDisposable
 
     public void Dispose() => device.Dispose();
 
-    /// <remarks>Source: the kernel's Documentation/block/stat.rst. Requests are numbers 1 and 5, sectors of 512 bytes 3 and 7.</remarks>
+    /// <remarks>
+    /// See the kernel's Documentation/block/stat.rst: fields 1 and 5 count requests, and fields 3 and 7 count 512-byte sectors.
+    /// </remarks>
     async Task<(long Requests, long Bytes)> ReadAsync()
     {
-        // What is only in memory has not been asked of it yet.
+        // Flush first, so that cached writes are counted.
         await HostTool.RunAsync("coreutils", "sync", "-f", Path);
         var fields = (await File.ReadAllTextAsync($"/sys/block/{System.IO.Path.GetFileName(device.Path)}/stat")).Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(field => long.Parse(field, CultureInfo.InvariantCulture)).ToArray();
@@ -48,5 +50,5 @@ sealed class SharedStorage : IDisposable
     }
 }
 
-/// <summary>What the shared storage was asked for some work.</summary>
+/// <summary>The I/O that a workload caused on the shared storage.</summary>
 sealed record Load(string What, long Requests, long Bytes);

@@ -2,17 +2,17 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary>Reads a guest's disk back through a fresh QEMU block layer over the node's socket, every byte that was written.</summary>
+/// <summary>Reads a guest's disk back through a new qemu-nbd process, and verifies every byte that was written.</summary>
 static class ContentCheck
 {
     const string Tool = "qemu-nbd", Export = "back";
     const int RequestBytes = 1 << 20, Depth = 6;
 
-    /// <summary>Behind the last byte written the guest must read zeros; so much of it is looked at.</summary>
+    /// <summary>This much of the disk beyond the written data is checked for zeros.</summary>
     const long ZerosBytes = 16 << 20;
 
-    /// <param name="name">Short: part of a socket's name.</param>
-    /// <param name="blockDevice">What activating the volume read-only printed.</param>
+    /// <param name="name">Must be short, because it is part of a socket path.</param>
+    /// <param name="blockDevice">The <c>-blockdev</c> options from the volume's read-only activation.</param>
     public static async Task<VerifiedFact> RunAsync(
         ChildProcesses children, RunDirectory run, string name, string blockDevice, PatternData pattern, long writtenBytes, CancellationToken stop)
     {
@@ -38,7 +38,7 @@ static class ContentCheck
         }
     }
 
-    /// <returns>What is wrong; null: nothing.</returns>
+    /// <returns>A description of the first mismatch found, or null.</returns>
     static async Task<string?> CompareAsync(NbdClient disk, PatternData pattern, long writtenBytes, CancellationToken stop)
     {
         var (next, end) = (0L, Math.Min(disk.SizeBytes, writtenBytes + ZerosBytes));

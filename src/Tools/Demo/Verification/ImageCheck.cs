@@ -6,7 +6,7 @@ namespace OvirtSpm.Tools.Demo.Verification;
 /// <summary><c>qemu-img check</c> of a volume through the node's socket.</summary>
 static class ImageCheck
 {
-    /// <param name="blockDevice">What activating the volume read-only printed.</param>
+    /// <param name="blockDevice">The <c>-blockdev</c> options from the volume's read-only activation.</param>
     public static async Task<VerifiedFact> RunAsync(ChildProcesses children, string name, string blockDevice, CancellationToken stop)
     {
         const string Tool = "qemu-img check";

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary>Stock lvm2, kept to one device and away from the machine's own configuration, locks, backups and device-mapper.</summary>
+/// <summary>Runs stock lvm2 on one device, isolated from the host's configuration, locks, backups and device-mapper.</summary>
 sealed class Lvm
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -24,7 +24,7 @@ sealed class Lvm
     public Task<ToolOutcome> ListDevices(CancellationToken stop) =>
         RunAsync("pvs", stop, "--reportformat", "json", "--units", "b", "--nosuffix", "-o", "pv_name,pe_start,vg_extent_size");
 
-    /// <summary>What was said beyond the sentence that belongs to running without device-mapper.</summary>
+    /// <summary>The lines on stderr, except for the expected warning about running without device-mapper.</summary>
     public static string Complaints(params IEnumerable<ToolOutcome> outcomes) => string.Join("; ", outcomes
         .SelectMany(outcome => outcome.Errors.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         .Where(line => !line.StartsWith("WARNING: Activation disabled.", StringComparison.Ordinal)));

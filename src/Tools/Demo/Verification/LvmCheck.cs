@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary>Stock lvm2 confirms the volume group: consistent, and holding what the pool says it holds.</summary>
+/// <summary>Verifies with stock lvm2 that the volume group is consistent and matches what the pool reports.</summary>
 static class LvmCheck
 {
     public static VerifiedFact Group(ToolOutcome vgck, string group)
@@ -12,8 +12,8 @@ static class LvmCheck
                 : new("vgck", $"volume group {group}: exit code {vgck.ExitCode}: {vgck.Excerpt}", false);
     }
 
-    /// <param name="volumes">What the pool says.</param>
-    /// <param name="epoch">The highest epoch any node led with.</param>
+    /// <param name="volumes">The volumes that the pool reports.</param>
+    /// <param name="epoch">The epoch of the last SPM.</param>
     public static VerifiedFact Volumes(LvmReport report, IReadOnlyList<VolumeReply> volumes, ulong epoch)
     {
         var wrong = volumes.SelectMany(volume => Contradictions(report, volume)).ToList();

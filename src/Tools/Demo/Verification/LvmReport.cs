@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace OvirtSpm.Tools.Demo.Verification;
 
 /// <summary>What stock lvm2 reads on a device. Sizes and offsets are bytes.</summary>
-/// <param name="Complaints">Every line lvm2 printed on stderr beyond what it says of any volume group on this machine.</param>
+/// <param name="Complaints">Any unexpected lines that lvm2 printed on stderr.</param>
 sealed record LvmReport(
     long FirstExtentAt, long ExtentBytes, IReadOnlyList<string> GroupTags, IReadOnlyDictionary<string, LvmVolume> Volumes, string Complaints)
 {
@@ -13,7 +13,7 @@ sealed record LvmReport(
 
     /// <param name="lvs">The output of <see cref="Lvm.ListVolumes"/>.</param>
     /// <param name="pvs">The output of <see cref="Lvm.ListDevices"/>.</param>
-    /// <exception cref="Refusal">Not what lvm2 2.03 prints.</exception>
+    /// <exception cref="Refusal">The output is not in the format of lvm2 2.03.</exception>
     public static LvmReport Parse(ToolOutcome lvs, ToolOutcome pvs)
     {
         try

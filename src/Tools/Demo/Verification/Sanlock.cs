@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary>The stock sanlock program's reading commands; its daemon is not needed and never started.</summary>
+/// <summary>Runs the read-only commands of stock sanlock, which need no daemon.</summary>
 /// <remarks><c>SPM_SANLOCK</c> names a private copy of the program, <c>SPM_SANLOCK_LIB</c> the directory of its libraries.</remarks>
 sealed class Sanlock(ChildProcesses children)
 {
@@ -40,10 +40,10 @@ sealed class Sanlock(ChildProcesses children)
     }
 }
 
-/// <summary>Where sanlock's areas lie, on a LUN or in files.</summary>
+/// <summary>The locations of the lockspace and the resource leases, on a LUN or in files.</summary>
 sealed record LeasePlaces(LeasePlace Ids, LeasePlace Leases);
 
-/// <summary>As sanlock's command line names it.</summary>
+/// <summary>A lease area's location, formatted as <c>path:offset</c> for sanlock's command line.</summary>
 sealed record LeasePlace(string Path, long OffsetBytes)
 {
     public static implicit operator LeasePlace((string Path, long OffsetBytes) place) => new(place.Path, place.OffsetBytes);

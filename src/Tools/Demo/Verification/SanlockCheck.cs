@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary>The stock sanlock program reads our leases: who owns them, in which generation and version.</summary>
+/// <summary>Verifies with stock sanlock that our leases have the expected owners, generations and versions.</summary>
 static class SanlockCheck
 {
     const long SpmLeaseAt = 1 << 20, SlotBytes = 1 << 20;
     const string SpmLease = "SDM";
 
-    /// <param name="places">Of the lockspace and of the resources.</param>
-    /// <param name="leader">The SPM's own words, read while it leads.</param>
-    /// <param name="members">All nodes alive, the SPM among them.</param>
-    /// <returns>Null when the program is not there.</returns>
+    /// <param name="places">The locations of the lockspace and the resource leases.</param>
+    /// <param name="leader">The SPM's status, read while it holds the role.</param>
+    /// <param name="members">The status of all running nodes, including the SPM.</param>
+    /// <returns>Null if sanlock is not installed.</returns>
     public static async Task<IReadOnlyList<VerifiedFact>?> RunAsync(
         Sanlock sanlock, LeasePlaces places, StatusReply leader, IReadOnlyList<StatusReply> members, CancellationToken stop)
     {

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary>The LUN as a block device for tools that take nothing else.</summary>
+/// <summary>Presents the LUN as a block device, for tools that do not accept files.</summary>
 sealed class VerificationDevice : IDisposable
 {
     readonly LoopDevice? loop;
@@ -9,7 +9,7 @@ sealed class VerificationDevice : IDisposable
 
     public string Path { get; }
 
-    /// <exception cref="UnauthorizedAccessException">This user or container may not make loop devices.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user or container may not create loop devices.</exception>
     public static VerificationDevice Open(string lun)
     {
         if ((File.GetAttributes(lun) & FileAttributes.Device) != 0)
