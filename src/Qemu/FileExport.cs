@@ -2,14 +2,14 @@ using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>A file as a read-only disk for QEMU's tools: they read the file that was looked at, and cannot open another.</summary>
+/// <summary>Exports an open file read-only over NBD, so that QEMU's tools read exactly the file that was validated and no other.</summary>
 sealed class FileExport(string name, IImageFile file) : ReadOnlyExport
 {
     const int Sector = 512;
 
     public override string Name => name;
 
-    /// <summary>Whole sectors; behind the end of the file there are zeros.</summary>
+    /// <summary>The file's size rounded up to whole sectors; the padding reads as zeros.</summary>
     public override long SizeBytes => (file.SizeBytes + Sector - 1) / Sector * Sector;
 
     public override int SectorSize => Sector;
@@ -40,7 +40,7 @@ sealed class FileExport(string name, IImageFile file) : ReadOnlyExport
         for (var at = offsetBytes; at < end && extents.Count < extentsMax;)
         {
             var (data, until) = at < file.SizeBytes ? file.RunAt(at) : (false, SizeBytes);
-            // Status is told in whole sectors: one that is in part data is data.
+            // Block status is reported in whole sectors, so a sector that contains any data counts as data.
             var alignedEnd = data ? (until + Sector - 1) / Sector * Sector : until >= file.SizeBytes ? end : until / Sector * Sector;
             until = Math.Min(end, alignedEnd);
             if (until <= at)

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Qemu;
 
-/// <summary>Bytes that come once, in order.</summary>
+/// <summary>A read-only, forward-only asynchronous stream.</summary>
 abstract class ForwardStream : Stream
 {
     public sealed override bool CanRead => true;

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace OvirtSpm.Qemu;
 
-/// <param name="IsInUse">Its QEMU was killed, so it lacks writes.</param>
+/// <param name="IsInUse">The bitmap's QEMU was killed before saving it, so it may be missing writes.</param>
 /// <param name="IsRecording">It has recorded every write since it was created.</param>
 sealed record StoredBitmap(string Name, long GranularityBytes, bool IsInUse, bool IsRecording);
 
@@ -26,7 +26,10 @@ static class ImageBitmaps
         }
     }
 
-    /// <summary>G5: gives the target of a commit the checkpoints that only the upper image has. Its own have recorded the commit.</summary>
+    /// <summary>
+    /// G5: copies the checkpoints that only the upper image has to the target of a commit. The target's own bitmaps have already recorded
+    /// the commit's writes.
+    /// </summary>
     public static async Task CarryAsync(string directory, string upper, string lower, CancellationToken stop)
     {
         Task<string> RunAsync(params string[] arguments) => QemuCommand.RunAsync("copying checkpoints", directory, arguments, null, stop);
@@ -56,7 +59,8 @@ static class ImageBitmaps
             }
             catch (Refusal)
             {
-                // No space, or an image of version 2. A lost checkpoint costs a full backup; an empty one would give a wrong increment.
+                // There is no space, or the image is qcow2 version 2. Drop the bitmap: losing a checkpoint costs a full backup, but an
+                // empty one would produce a wrong increment.
                 await RemoveAsync(name);
             }
         }

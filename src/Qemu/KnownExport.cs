@@ -2,8 +2,8 @@ using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>A disk that is only read, and of which it is known where it reads as zeros: QEMU's tools leave these places out.</summary>
-/// <param name="runs">All of it in order, without gaps.</param>
+/// <summary>A read-only export whose zero ranges are known and reported as holes, so that QEMU's tools skip them.</summary>
+/// <param name="runs">The runs of the whole disk, in order and without gaps.</param>
 sealed class KnownExport(INbdExport inner, IReadOnlyList<DiskRun> runs) : ReadOnlyExport
 {
     public override string Name => inner.Name;
@@ -27,7 +27,7 @@ sealed class KnownExport(INbdExport inner, IReadOnlyList<DiskRun> runs) : ReadOn
         return extents;
     }
 
-    /// <summary>The run that has this byte.</summary>
+    /// <summary>Returns the index of the run that contains an offset.</summary>
     int At(long offsetBytes)
     {
         var (low, high) = (0, runs.Count - 1);

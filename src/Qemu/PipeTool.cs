@@ -2,19 +2,19 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>A program that is given a stream; it ends with whoever uses it.</summary>
+/// <summary>A child process that reads a stream from stdin. It is killed on disposal.</summary>
 sealed class PipeTool : IAsyncDisposable
 {
     readonly Process process;
     readonly CapturedOutput complaint;
     readonly TimeProvider clock;
 
-    /// <param name="package">Which brings the program, for people.</param>
-    /// <param name="makesFiles">It needs this program's own rights.</param>
+    /// <param name="package">The package that provides the program, for the error message.</param>
+    /// <param name="makesFiles">The program creates files, so it keeps this process's privileges.</param>
     public PipeTool(string program, string package, IEnumerable<string> arguments, TimeProvider clock, bool makesFiles = false)
     {
         var missing = $"{program} is not installed; it is needed to unpack this file. Install {package}.";
-        // Its words are read here.
+        // Use the C locale, because the program's messages are parsed.
         process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, talks: true, makesFiles);
         (complaint, this.clock) = (new CapturedOutput(process.StandardError), clock);
     }
@@ -23,8 +23,8 @@ sealed class PipeTool : IAsyncDisposable
 
     public Stream Output => process.StandardOutput.BaseStream;
 
-    /// <summary>When it has been given everything.</summary>
-    /// <returns>What it complained of; null when it did its work.</returns>
+    /// <summary>Closes the program's input and waits for it to exit.</summary>
+    /// <returns>Its error message, or null on success.</returns>
     public async Task<string?> EndAsync(CancellationToken stop)
     {
         await Input.DisposeAsync();
@@ -36,7 +36,7 @@ sealed class PipeTool : IAsyncDisposable
     /// <summary>Its standard error after it has exited, whatever its exit code.</summary>
     public Task<string> ErrorsAsync() => complaint.SentenceAsync(clock);
 
-    /// <summary>Whoever waits for it, or for its output, is woken.</summary>
+    /// <summary>Kills the program, which unblocks any wait for its exit or its output.</summary>
     public void Kill() => process.Kill();
 
     public async ValueTask DisposeAsync()

@@ -3,16 +3,16 @@ using System.Text;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>Runs one qemu-img to its end.</summary>
+/// <summary>Runs a qemu-img command to completion.</summary>
 static class QemuCommand
 {
-    /// <summary>128 and SIGINT.</summary>
+    /// <summary>The exit code after SIGINT.</summary>
     const int Interrupted = 128 + 2;
 
-    /// <summary>What it prints on its standard output.</summary>
-    /// <param name="alsoGood">An exit code that says no more than that something was found.</param>
-    /// <param name="what">For people: what was being done to which volume.</param>
-    /// <param name="directory">Where its sockets are.</param>
+    /// <summary>Runs qemu-img and returns its standard output.</summary>
+    /// <param name="alsoGood">A nonzero exit code that reports a finding rather than a failure.</param>
+    /// <param name="what">The operation and the volume, for error messages.</param>
+    /// <param name="directory">The working directory, which contains the sockets.</param>
     /// <param name="makesFiles">As for <see cref="QemuProcess"/>.</param>
     public static async Task<string> RunAsync(
         string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0, bool makesFiles = false)
@@ -25,7 +25,7 @@ static class QemuCommand
         await process.WaitOrKillAsync(stop);
         if (process.ExitCode == Interrupted)
         {
-            // Ctrl-C reaches every program of a terminal, this one perhaps later.
+            // Ctrl-C signals the whole foreground process group, and qemu-img may exit before this process has handled it.
             throw new OperationCanceledException($"{what} was interrupted");
         }
         return process.ExitCode == 0 || process.ExitCode == alsoGood
@@ -33,7 +33,7 @@ static class QemuCommand
             : throw Refusal.Unavailable($"{what} failed in qemu-img: {(await complaint).Trim()}");
     }
 
-    /// <summary>With -p it draws "    (12.34/100%)" and a carriage return, again and again.</summary>
+    /// <summary>Reads the output. With -p, qemu-img repeatedly prints "(12.34/100%)" followed by a carriage return.</summary>
     internal static async Task<string> ReadAsync(StreamReader reader, IProgress<double>? progress)
     {
         if (progress is null)

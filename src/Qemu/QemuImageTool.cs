@@ -5,11 +5,13 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>QEMU's own tools do the work on contents; they reach the extents through sockets of ours, and nothing else.</summary>
-/// <param name="scratch">Where the sockets are, each piece of work in a directory of its own.</param>
+/// <summary>Operates on image contents with QEMU's tools, which can access the extents only through our NBD sockets.</summary>
+/// <param name="scratch">The parent directory for sockets; each operation gets its own subdirectory.</param>
 sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock) : IImageTool
 {
-    /// <summary>qemu-img check: clusters that are counted and not used, as a QEMU that was killed leaves them. They only make the end larger.</summary>
+    /// <summary>
+    /// The exit code of qemu-img check for leaked clusters, which a killed QEMU leaves behind. They can only increase the end offset.
+    /// </summary>
     const int LeaksOnly = 3;
 
     public async Task CheckAsync(IReadOnlyList<ImageLayer> layers)
@@ -66,12 +68,12 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
     }
 
-    /// <summary>Nobody has it open, so its bytes are all where the extents are.</summary>
+    /// <summary>Reads the image directly from its extents, which are current because no QEMU has it open.</summary>
     VolumeImage Image(ImageLayer layer) => new(ServedLayers.Table(space, layer));
 
     public async Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
-        // QEMU opens both for writing; of the leaf nothing is written: the job leaves it as it is.
+        // QEMU opens both layers read-write, although the job does not modify the upper one.
         bool Writable(ImageLayer layer) => layer == chain[0] || layer == chain[1];
         await using var served = await ServeAsync(chain, mayWrite, Writable);
         await using (var daemon = await StorageDaemon.OpenAsync(served, chain, Writable, clock, stop))
@@ -119,11 +121,12 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         using var info = JsonDocument.Parse(await QemuCommand.RunAsync($"reading volume {image.Volume}", served.Directory, ["info", "--output=json", Alone(served, image)], null, stop));
         if (info.RootElement.GetProperty("virtual-size").GetInt64() is var has && has >= capacityBytes)
         {
-            return has; // an earlier attempt came that far
+            return has; // an earlier attempt has already resized it
         }
         foreach (var (bitmap, _, _, _) in ImageBitmaps.Of(info.RootElement).Where(bitmap => bitmap.IsInUse))
         {
-            // In use when its host crashed: QEMU takes it for nothing any more, and yet resizes no image that has one ("Operation not supported").
+            // The bitmap was in use when its host crashed. QEMU can no longer use it, but refuses to resize an image that has one
+            // ("Operation not supported").
             await QemuCommand.RunAsync(
                 $"removing the bitmap '{bitmap}', which backups can no longer use, from volume {image.Volume}",
                 served.Directory, ["bitmap", "--remove", Alone(served, image), bitmap], null, stop);
@@ -137,7 +140,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     {
         await using var served = await ServeAsync([image], mayWrite, _ => true);
         string[] named = parent is null ? ["-b", ""] : ["-b", parent.Volume, "-F", Name(parent.Format)];
-        // Unsafe is the word for "the content is not compared": it is known to be the same.
+        // -u (unsafe) skips comparing the contents, which are known to be identical.
         await QemuCommand.RunAsync($"setting the parent of volume {image.Volume}",
             served.Directory, ["rebase", "-q", "-u", "-f", "qcow2", .. named, served.UriOf(image)], null, stop);
         await served.FlushAsync();
@@ -146,7 +149,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     Task<ServedLayers> ServeAsync(IReadOnlyList<ImageLayer> layers, Func<bool>? mayWrite, Func<ImageLayer, bool> writable) =>
         ServedLayers.ServeAsync(space, server, scratch, clock, layers, mayWrite, writable);
 
-    /// <summary>A cow image without what is below it.</summary>
+    /// <summary>Returns the QEMU file name that opens a qcow2 image without its backing chain.</summary>
     static string Alone(ServedLayers served, ImageLayer image) =>
         "json:" + JsonSerializer.Serialize(new Dictionary<string, object?>
         {
@@ -171,7 +174,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         _ => throw new InvalidOperationException("a closed set of formats"),
     };
 
-    /// <param name="image">For people: what was looked at.</param>
+    /// <param name="image">The image's name, for error messages.</param>
     public static long Read(string report, string key, string image)
     {
         try

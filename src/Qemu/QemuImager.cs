@@ -3,13 +3,15 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>Fills new volumes: qemu-img writes the qcow2 through an NBD socket of ours, zeros go straight to the extents.</summary>
-/// <param name="scratch">Where the sockets for qemu-img are, each in a directory of its own.</param>
+/// <summary>
+/// Initializes new volumes. qemu-img writes qcow2 images through our NBD socket; zeros are written directly to the extents.
+/// </summary>
+/// <param name="scratch">The parent directory for sockets; each operation gets its own subdirectory.</param>
 sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock) : IVolumeImager
 {
     public const string SocketPrefix = "spm-new-";
 
-    /// <summary>R13: no longer without asking the fence.</summary>
+    /// <summary>R13: the most that is zeroed or discarded between two checks of the fence.</summary>
     const long ZeroStep = 32L << 20;
 
     static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -28,7 +30,7 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
     {
         var layer = new ImageLayer(volume, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, parent is not null);
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [layer], mayWrite, _ => true, isNew: true);
-        // -u: it would look for the parent under its name, which means nothing on this host.
+        // Without -u, qemu-img would try to open the parent by its name, which is not a path on this host.
         string[] below = parent is null ? [] : ["-u", "-b", parent.Volume, "-F", parent.Format == VolumeFormat.Cow ? "qcow2" : "raw"];
         using var limit = new CancellationTokenSource(Limit, clock);
         try
@@ -66,7 +68,7 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         return [.. pieces.Where(piece => piece.Device.DiscardStepBytes == 0).Select(piece => piece.Device.Name).Distinct()];
     }
 
-    /// <summary>All of them before the first byte: what lies on a device that is not seen is not half done.</summary>
+    /// <summary>Resolves all segments before the first write, so that a missing device does not leave the work half done.</summary>
     List<VolumeSegment> Pieces(IReadOnlyList<SegmentReply> segments) => [.. segments.Select(segment => space.Segment(
         "to be cleared", segment))];
 
@@ -92,6 +94,6 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         }
     }
 
-    /// <summary>A process that is killed leaves its sockets, and perhaps a tool: the next one of the same directory removes them.</summary>
+    /// <summary>Removes the sockets, and kills the tools, that a killed process left in this directory.</summary>
     public static void RemoveLeftovers(string scratch) => ScratchDirectory.RemoveLeftovers(scratch, SocketPrefix);
 }

@@ -2,23 +2,27 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>Starts QEMU's tools so that none of them outlives this process, whatever ends it.</summary>
+/// <summary>Starts QEMU's tools so that they do not outlive this process, however it exits.</summary>
 /// <remarks>
-/// After <c>kill -9</c> a tool that goes on would keep a file or the half of an export open that nobody waits for. One whose death signal
-/// was not yet set when this process died is found by <see cref="ScratchDirectory.RemoveLeftovers"/>.
+/// An orphaned tool would keep a file or a partial export open after <c>kill -9</c>. If this process dies before the tool's parent-death
+/// signal is set, <see cref="ScratchDirectory.RemoveLeftovers"/> finds the tool later.
 /// </remarks>
 static class QemuProcess
 {
     static readonly ProcessRunner.Parent parent = new("QEMU's tools");
 
-    /// <param name="directory">Where it works: it reaches the sockets there by their names alone, whoever may enter the directories above.</param>
-    /// <param name="otherwise">What to say when the program is not installed.</param>
-    /// <param name="talks">It is driven through its standard input.</param>
-    /// <param name="makesFiles">It writes a file of the person who asked, so it needs that person's rights. It must be given no image but a raw one.</param>
+    /// <param name="directory">
+    /// The working directory. The tool opens the sockets there by relative name, so it needs no access to the parent directories.
+    /// </param>
+    /// <param name="otherwise">The error message if the program is not installed.</param>
+    /// <param name="talks">The caller writes to the tool's standard input.</param>
+    /// <param name="makesFiles">
+    /// The tool creates files for the user, so it keeps this process's privileges. It must be given only raw images.
+    /// </param>
     /// <exception cref="Refusal">It cannot be started.</exception>
     public static Process Start(string program, IEnumerable<string> arguments, string directory, string otherwise, bool talks = false, bool makesFiles = false)
     {
-        // setpriv would be started in any case, and only its exit code would tell.
+        // Check first: setpriv would start anyway, and only its exit code would show that the program is missing.
         var found = Find(program) ?? throw Refusal.Unavailable(otherwise);
         return parent.StartAsync([.. makesFiles ? [] : ToolUser.Options, "--", found, .. arguments],
             $"a killed spm would leave {program} behind", directory, talks: talks).GetAwaiter().GetResult();

@@ -3,7 +3,7 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>What an image reads as, through qemu-storage-daemon: the daemon has the image open, this is its client.</summary>
+/// <summary>Accesses an image's guest-visible contents, as an NBD client of the qemu-storage-daemon that has the image open.</summary>
 sealed class QemuRawDisk : IRawDisk
 {
     const int LongestZero = 1 << 30;
@@ -19,9 +19,9 @@ sealed class QemuRawDisk : IRawDisk
 
     public long SizeBytes => client.SizeBytes;
 
-    /// <summary>Takes over what it is given: all of it ends with the disk, or here when it cannot be opened.</summary>
-    /// <param name="name">For people.</param>
-    /// <param name="advice">What to do when a part of it fails.</param>
+    /// <summary>Takes ownership of the exports and the daemon. They are disposed with the disk, or immediately if opening fails.</summary>
+    /// <param name="name">The disk's name, for error messages.</param>
+    /// <param name="advice">The advice to append to an I/O error.</param>
     public static async Task<QemuRawDisk> OpenAsync(
         IAsyncDisposable served, Func<Task<StorageDaemon>> open, bool writable, string name, CancellationToken stop,
         string advice = "See the node's log; it is safe to resend the same data")
@@ -43,7 +43,7 @@ sealed class QemuRawDisk : IRawDisk
 
     public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) => Check(await AskAsync(() => client.ReadAsync(offsetBytes, buffer, stop)), "read");
 
-    // Without the caller's token: a request that was sent is waited for, or its buffer would be somebody else's already.
+    // Ignores cancellation: the caller must not reuse the buffer while the request is still in flight.
     public async Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
         Check(await AskAsync(() => client.WriteAsync(offsetBytes, data, CancellationToken.None)), "written");
 

@@ -2,12 +2,14 @@ using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>qemu-img between a file and the extents of a volume; both only through sockets of ours, but for the file that it makes.</summary>
+/// <summary>
+/// Copies between files and volumes with qemu-img, which accesses everything through our NBD sockets except for a file that it creates.
+/// </summary>
 sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock) : IImageTransfer
 {
     public Task<long> MeasureAsync(ImageSource source, VolumeFormat target, CancellationToken stop) => MeasureAsync(server, scratch, source, target, stop);
 
-    /// <summary>Needs no pool.</summary>
+    /// <summary>Measures the space that an import of the file needs. No pool is required.</summary>
     public static async Task<long> MeasureAsync(IVolumeServer server, string scratch, ImageSource source, VolumeFormat target, CancellationToken stop)
     {
         await using var served = ServedFile.Serve(server, scratch, source);
@@ -20,7 +22,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
     public async Task ImportAsync(ImageSource source, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [target], mayWrite, _ => true, grow);
-        // One tool reads the one and writes the other: it works in one directory.
+        // One qemu-img process uses both sockets, so both must be in its working directory.
         await using var file = ServedFile.ServeBeside(server, served.Directory, source);
         await CheckSizeAsync(file, source, stop);
         string[] zero = target.Format == VolumeFormat.Cow ? ["--target-is-zero"] : [];
@@ -54,7 +56,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
             served, () => StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop), writable: false, $"volume {chain[0].Volume}", stop);
     }
 
-    /// <summary>What a file outside the pool reads as. Needs no pool.</summary>
+    /// <summary>Opens the guest-visible contents of an image file. No pool is required.</summary>
     public static async Task<IRawDisk> OpenAsync(IVolumeServer server, string scratch, ImageSource source, TimeProvider clock, CancellationToken stop)
     {
         var served = ServedFile.Serve(server, scratch, source);
@@ -65,7 +67,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         }, writable: false, source.Name, stop, "Part of it is damaged: copy or download it again");
     }
 
-    /// <summary>Makes a new file of another format of a raw one. Needs no pool.</summary>
+    /// <summary>Converts a raw image to a new file in another format. No pool is required.</summary>
     public static async Task ConvertAsync(
         IVolumeServer server, string scratch, ImageSource source, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
     {
@@ -78,10 +80,12 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
             $"converting {source.Name}", served.Directory, ["convert", "-p", "-O", QemuImageTool.Name(format), .. Options(format), served.Address, path], progress, stop, makesFiles: true);
     }
 
-    /// <summary>The VHD of QEMU's choice would have a larger disk, rounded up to what cylinders and heads can say.</summary>
+    /// <summary>Without force_size, QEMU rounds a VHD's size up to a CHS geometry.</summary>
     static string[] Options(DiskFormat format) => format == DiskFormat.Vpc ? ["-o", "force_size=on"] : [];
 
-    /// <summary>Two readers of one header must agree, or the end of the disk would be lost, or made up.</summary>
+    /// <summary>
+    /// Verifies that QEMU reads the same virtual size from the header as we do; otherwise the disk would be truncated or padded.
+    /// </summary>
     static async Task CheckSizeAsync(ServedFile served, ImageSource source, CancellationToken stop)
     {
         var info = await QemuCommand.RunAsync($"reading {source.Name}", served.Directory, ["info", "--output=json", served.Address], null, stop);

@@ -1,16 +1,18 @@
 namespace OvirtSpm.Qemu;
 
-/// <summary>A directory for one piece of work, mode 0700, gone with it; the next program that looks removes what a killed one left.</summary>
+/// <summary>
+/// A temporary directory with mode 0700 for one operation. If its process is killed, a later <see cref="RemoveLeftovers"/> removes it.
+/// </summary>
 /// <remarks>
-/// A lock on a file in it says that it is in use: the kernel gives it back however the process ends, and it counts in every container that
-/// sees the directory, where a pid would not.
+/// A lock file marks the directory as in use. The kernel releases the lock however the process exits and, unlike a pid, the lock is valid
+/// in every container that sees the directory.
 /// </remarks>
 sealed class ScratchDirectory : IDisposable
 {
     const string LockName = "lock";
     const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>One without a lock may be one that is being made right now; after this long it is not.</summary>
+    /// <summary>A directory without a lock file may still be being created, until it reaches this age.</summary>
     static readonly TimeSpan Newborn = TimeSpan.FromMinutes(1);
 
     readonly FileStream inUse;
@@ -19,8 +21,10 @@ sealed class ScratchDirectory : IDisposable
 
     public string Path { get; }
 
-    /// <param name="root">Where it is made.</param>
-    /// <param name="prefix">Short where sockets go into it: their paths have 103 bytes, and two uuids may be in them already.</param>
+    /// <param name="root">The parent directory.</param>
+    /// <param name="prefix">
+    /// Keep it short if the directory holds sockets: their paths are limited to 103 bytes, and may already contain two UUIDs.
+    /// </param>
     public static ScratchDirectory Create(string root, string prefix, string suffix = "")
     {
         while (true)
@@ -31,7 +35,7 @@ sealed class ScratchDirectory : IDisposable
             {
                 return new ScratchDirectory(path, inUse);
             }
-            // Somebody who removes leftovers came between the file and its lock, and has the directory now.
+            // A concurrent RemoveLeftovers locked the new file first, and will remove the directory. Try another name.
         }
     }
 
@@ -48,8 +52,10 @@ sealed class ScratchDirectory : IDisposable
         }
     }
 
-    /// <summary>Never what is below a directory in it: QEMU's tools may write here, and one that was taken over could put a link in the way of a
-    /// removal that goes deeper, and of root's rights.</summary>
+    /// <summary>
+    /// Deliberately not recursive: QEMU's tools can write here, and a compromised one could plant a symlink to redirect a recursive removal
+    /// that runs as root.
+    /// </summary>
     static void Remove(string directory)
     {
         try
@@ -63,11 +69,13 @@ sealed class ScratchDirectory : IDisposable
         }
         catch (Exception stays) when (stays is IOException or UnauthorizedAccessException)
         {
-            // It is empty of ours; whoever looks for leftovers tries again.
+            // A later RemoveLeftovers tries again.
         }
     }
 
-    /// <summary>Ends what still works in directories of dead programs, and removes them. Other users' are left alone.</summary>
+    /// <summary>
+    /// Kills the tools that still run in the directories of dead processes, and removes those directories. Skips those of other users.
+    /// </summary>
     public static void RemoveLeftovers(string root, string prefix, string suffix = "")
     {
         foreach (var directory in Directory.GetDirectories(root, $"{prefix}*{suffix}").Where(OwnDirectory.IsOurs))
@@ -83,12 +91,12 @@ sealed class ScratchDirectory : IDisposable
             }
             catch (Exception stays) when (stays is IOException or UnauthorizedAccessException)
             {
-                // No reason to refuse what was asked for: the next one tries again.
+                // Cleanup must not fail the caller's operation; the next call tries again.
             }
         }
     }
 
-    /// <returns>Null when somebody else has it, or it is gone.</returns>
+    /// <returns>Null if the lock is already held, or the file is gone.</returns>
     static FileStream? TryLock(string directory, FileMode mode)
     {
         var path = System.IO.Path.Combine(directory, LockName);
@@ -96,7 +104,7 @@ sealed class ScratchDirectory : IDisposable
         try
         {
             file = new FileStream(path, mode, FileAccess.ReadWrite, FileShare.None, 1);
-            // Removed between our opening and our lock: the lock would be on nothing.
+            // The lock is meaningless if the file was removed between opening and locking it.
             if (File.Exists(path))
             {
                 return file;
@@ -122,7 +130,9 @@ sealed class ScratchDirectory : IDisposable
         }
     }
 
-    /// <summary>QEMU's tools work in the directory of their sockets, and name the file that they make; nobody else's program is ended for a name.</summary>
+    /// <summary>
+    /// Kills the QEMU tools that use the directory as their working directory or in an argument. Other programs are left alone.
+    /// </summary>
     static void EndTools(string directory)
     {
         bool IsTool(int pid)

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>A disk image outside the pool, on a socket of its own and for as long as one piece of work lasts.</summary>
+/// <summary>Serves an image file from outside the pool on its own NBD socket, for the duration of one operation.</summary>
 sealed class ServedFile : IAsyncDisposable
 {
     const string ExportName = "source";
@@ -13,12 +13,12 @@ sealed class ServedFile : IAsyncDisposable
     readonly IServedVolume served;
     readonly DiskFormat format;
 
-    /// <summary>Null when the directory is other work's.</summary>
+    /// <summary>Null if the caller owns the directory.</summary>
     readonly ScratchDirectory? own;
 
     ServedFile(string directory, ScratchDirectory? own, IServedVolume served, DiskFormat format) => (Directory, this.own, this.served, this.format) = (directory, own, served, format);
 
-    /// <summary>Where the tools work.</summary>
+    /// <summary>The working directory for QEMU's tools.</summary>
     public string Directory { get; }
 
     public static ServedFile Serve(IVolumeServer server, string scratch, ImageSource source)
@@ -36,7 +36,7 @@ sealed class ServedFile : IAsyncDisposable
         }
     }
 
-    /// <param name="directory">Of volumes that the same tool writes.</param>
+    /// <param name="directory">The socket directory of the volumes that the same tool writes.</param>
     public static ServedFile ServeBeside(IVolumeServer server, string directory, ImageSource source) => Serve(server, directory, null, source);
 
     static ServedFile Serve(IVolumeServer server, string directory, ScratchDirectory? own, ImageSource source)
@@ -47,10 +47,12 @@ sealed class ServedFile : IAsyncDisposable
         return new ServedFile(directory, own, served, source.Format);
     }
 
-    /// <summary>For a tool's command line: the declared format, and no backing file whatever a header says.</summary>
+    /// <summary>
+    /// The image's name on a tool's command line. It fixes the declared format and disables any backing file named in the header.
+    /// </summary>
     public string Address => "json:" + JsonSerializer.Serialize(Describe());
 
-    /// <summary>The same as a node of qemu-storage-daemon.</summary>
+    /// <summary>The same image as a <c>--blockdev</c> argument for qemu-storage-daemon.</summary>
     public string Node
     {
         get

@@ -2,10 +2,10 @@ using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>The extents of some volumes on sockets of their own, for QEMU's tools and for as long as one piece of work lasts.</summary>
+/// <summary>Serves volumes to QEMU's tools, each on its own NBD socket, for the duration of one operation.</summary>
 sealed class ServedLayers : IAsyncDisposable
 {
-    /// <summary>How long a write waits for its extents: a commit takes milliseconds, one behind many others seconds.</summary>
+    /// <summary>How long a write waits for an extend. A commit takes milliseconds, or seconds if it is queued behind many others.</summary>
     static readonly TimeSpan GrowLimit = TimeSpan.FromSeconds(30);
 
     readonly List<(VolumeExport Export, IServedVolume Served)> open = [];
@@ -18,12 +18,12 @@ sealed class ServedLayers : IAsyncDisposable
 
     ServedLayers(ScratchDirectory directory, IEnumerable<ImageLayer> layers) => (this.directory, this.layers) = (directory, [.. layers]);
 
-    /// <summary>For this work alone.</summary>
+    /// <summary>This operation's private socket directory.</summary>
     public string Directory => directory.Path;
 
-    /// <param name="mayWrite">R13: asked before every write; null serves everything read-only.</param>
+    /// <param name="mayWrite">R13: checked before every write. If null, all layers are read-only.</param>
     /// <param name="writable">Which of the layers may be written.</param>
-    /// <param name="isNew">The extents hold no image yet: their old bytes are overwritten, not read.</param>
+    /// <param name="isNew">The extents contain no image yet, so their old contents are not validated.</param>
     public static async Task<ServedLayers> ServeAsync(
         IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock,
         IReadOnlyList<ImageLayer> layers, Func<bool>? mayWrite, Func<ImageLayer, bool> writable, GrowLayer? grow = null, bool isNew = false)
@@ -64,7 +64,9 @@ sealed class ServedLayers : IAsyncDisposable
     public static SegmentTable Table(IExtentSpace space, ImageLayer layer) =>
         new(layer.Segments.Select(segment => space.Segment(layer.Volume, segment)), 0, 0);
 
-    /// <summary>Before a tool opens it: what a guest wrote must not decide which files of this host are read and written.</summary>
+    /// <summary>
+    /// Validates the header before a tool opens the image: guest-controlled data must not make the tool access this host's files.
+    /// </summary>
     public static async Task CheckAsync(ImageLayer layer, SegmentTable table)
     {
         if (layer.Format == VolumeFormat.Cow && await VolumeHeader.FaultAsync(new VolumeImage(table), layer.HasParent) is { } fault)
@@ -77,22 +79,25 @@ sealed class ServedLayers : IAsyncDisposable
     {
         try
         {
-            // R12: the table only ever gets longer; the export refuses any other.
+            // R12: the export accepts a new table only if it extends the current one.
             return export.Grow(new SegmentTable((await grow(bytes)).Select(locate), 0, 0)) is GrowOutcome.Grown ? GrowthAnswer.Granted : GrowthAnswer.PoolFull;
         }
         catch (Refusal)
         {
-            // The write fails with "no space"; whoever sent it may send it again when there is some.
+            // The write fails with ENOSPC, and the client can retry it once there is space.
             return GrowthAnswer.PoolFull;
         }
     }
 
-    /// <summary>Its name in <see cref="Directory"/>, where the tools work.</summary>
+    /// <summary>The socket's name, relative to the tools' working directory, <see cref="Directory"/>.</summary>
     public string SocketOf(ImageLayer layer) => $"{layers.IndexOf(layer)}";
 
     public string UriOf(ImageLayer layer) => $"nbd+unix:///{layer.Volume}?socket={SocketOf(layer)}";
 
-    /// <summary>qemu-img flushes when it ends, and does not tell whether that failed. The commit that follows may flush nothing (R2).</summary>
+    /// <summary>
+    /// Flushes the writable layers. qemu-img does not report a failure of its final flush, and the following commit may use FUA instead of
+    /// a flush (R2).
+    /// </summary>
     public async Task FlushAsync()
     {
         foreach (var (export, _) in open.Where(layer => !layer.Export.ReadOnly))
@@ -105,7 +110,9 @@ sealed class ServedLayers : IAsyncDisposable
         }
     }
 
-    /// <summary>R8, R13: however the tool ended, its writes may still be in the kernel. Until they returned the extents stay ours.</summary>
+    /// <summary>
+    /// R8, R13: waits for writes that are still in flight, however the tool exited. The extents must stay reserved until they complete.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         foreach (var (_, served) in open)

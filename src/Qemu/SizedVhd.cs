@@ -2,16 +2,18 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>A VHD as its footer says it: QEMU reads all bytes up to the size that stands there.</summary>
+/// <summary>Patches a VHD's footer on read, so that QEMU uses the disk size recorded there.</summary>
 /// <remarks>
-/// For a VHD of most programs QEMU calculates a smaller disk from cylinders and heads, and the end would be lost. qemu-img has an option
-/// against that, qemu-storage-daemon has none. Both believe the size where the creator is "qem2", so that is what they read.
+/// For most creators, QEMU derives a smaller size from the CHS geometry, which would truncate the disk. qemu-img has an option to prevent
+/// that, but qemu-storage-daemon does not. Both trust the size field if the creator is "qem2", so that name is substituted.
 /// <code>
-/// 28 creator's name, 4 bytes   60 u32 type (3 dynamic: a copy of the footer is at the start)   64 u32 complement of the sum of all other bytes
+/// 28 creator, 4 bytes
+/// 60 u32 type (3 = dynamic, with a copy of the footer at offset 0)
+/// 64 u32 complement of the sum of all other bytes
 /// </code>
 /// Source: QEMU 7.2, block/vpc.c.
 /// </remarks>
-/// <param name="file">Its footer was checked.</param>
+/// <param name="file">A VHD whose footer has been validated.</param>
 sealed class SizedVhd(IImageFile file) : IImageFile
 {
     const int Bytes = 512, Creator = 28, Kind = 60, Sum = 64, Dynamic = 3;
@@ -45,7 +47,7 @@ sealed class SizedVhd(IImageFile file) : IImageFile
         return footer;
     }
 
-    /// <summary>What of the footer lies in a piece of the file.</summary>
+    /// <summary>Copies the part of the footer that overlaps a buffer into that buffer.</summary>
     static void Put(byte[] footer, long footerOffset, long offset, Span<byte> piece)
     {
         var (from, to) = (Math.Max(footerOffset, offset), Math.Min(footerOffset + Bytes, offset + piece.Length));

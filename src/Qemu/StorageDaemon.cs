@@ -4,10 +4,10 @@ using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>qemu-storage-daemon with one chain open, node by node as we say; driven over its standard input and output.</summary>
+/// <summary>A qemu-storage-daemon with one chain open as explicit block nodes, controlled by QMP over stdin and stdout.</summary>
 /// <remarks>
-/// qemu-img cannot open a layer whose parent is named relatively, as oVirt names it, over NBD ("Cannot generate a base directory
-/// for NBD nodes", QEMU 7.2), not even when told where the parent is. Given as nodes the names in the headers are not looked at.
+/// Over NBD, qemu-img cannot open a layer with a relative backing file name, as oVirt uses, even if the parent is specified ("Cannot
+/// generate a base directory for NBD nodes", QEMU 7.2). With explicit nodes, the names in the headers are ignored.
 /// </remarks>
 sealed class StorageDaemon : IAsyncDisposable
 {
@@ -24,18 +24,18 @@ sealed class StorageDaemon : IAsyncDisposable
     readonly IReadOnlyList<ImageLayer> chain;
     readonly TimeProvider clock;
 
-    /// <param name="root">The node that is offered.</param>
-    /// <param name="name">For people.</param>
+    /// <param name="root">The block node to export.</param>
+    /// <param name="name">The image's name, for error messages.</param>
     StorageDaemon(Process process, QmpSession session, string directory, string root, string name, IReadOnlyList<ImageLayer> chain, TimeProvider clock) =>
         (this.process, this.session, Directory, this.root, this.name, this.chain, this.clock) = (process, session, directory, root, name, chain, clock);
 
-    /// <param name="chain">From the leaf to the lowest layer that counts; nothing below it is opened.</param>
+    /// <param name="chain">The layers from the leaf down. Nothing below the last one is opened.</param>
     /// <param name="writable">Layers that are opened for writing.</param>
     public static Task<StorageDaemon> OpenAsync(
         ServedLayers layers, IReadOnlyList<ImageLayer> chain, Func<ImageLayer, bool> writable, TimeProvider clock, CancellationToken stop) => OpenAsync(
         chain.Reverse().SelectMany(layer => Nodes(layers, chain, layer, writable(layer))), layers.Directory, NodeName(chain, chain[0]), $"volume {chain[0].Volume}", chain, clock, stop);
 
-    /// <summary>An image from outside the pool, read-only.</summary>
+    /// <summary>Opens an image from outside the pool, read-only.</summary>
     public static Task<StorageDaemon> OpenAsync(ServedFile file, string name, TimeProvider clock, CancellationToken stop) =>
         OpenAsync(["--blockdev", file.Node], file.Directory, ServedFile.NodeName, name, [], clock, stop);
 
@@ -62,8 +62,8 @@ sealed class StorageDaemon : IAsyncDisposable
         }
     }
 
-    /// <summary>Offers what the chain reads as, for one of QEMU's tools.</summary>
-    /// <returns>Its address.</returns>
+    /// <summary>Exports the chain's guest-visible contents over NBD.</summary>
+    /// <returns>The export's URI, with a socket path relative to <see cref="Directory"/>.</returns>
     public async Task<string> ExportAsync(CancellationToken stop, bool writable = false)
     {
         try
@@ -76,10 +76,10 @@ sealed class StorageDaemon : IAsyncDisposable
         }
     }
 
-    /// <summary>Where it and those work to whom it offers something.</summary>
+    /// <summary>The working directory of the daemon and of the tools that use its export.</summary>
     public string Directory { get; }
 
-    /// <summary>Where it is offered.</summary>
+    /// <summary>The full path of the export's socket.</summary>
     public string Socket => Path.Combine(Directory, SocketName);
 
     async Task<string> OfferAsync(bool writable, CancellationToken stop)
@@ -105,11 +105,13 @@ sealed class StorageDaemon : IAsyncDisposable
     }
 
     /// <summary>Writes what the leaf holds into the layer below, and flushes it.</summary>
-    /// <exception cref="Refusal">QEMU refused or failed; what the leaf holds is untouched.</exception>
+    /// <exception cref="Refusal">QEMU refused the job or it failed; the leaf is unchanged.</exception>
     public Task CommitAsync(IProgress<double> progress, CancellationToken stop) => CopyAsync(
         "block-commit", chain[0], chain[1], json => json.WriteString("base-node", NodeName(chain, chain[1])), progress, stop);
 
-    /// <summary>Copies what the leaf reads from the layer below into the leaf. The job is never finalized, so the header stays.</summary>
+    /// <summary>
+    /// Streams the data of the layer below into the leaf. The job is never finalized, so the leaf's backing file name is unchanged.
+    /// </summary>
     public Task PullAsync(IProgress<double> progress) => CopyAsync("block-stream", chain[1], chain[0], json =>
     {
         json.WriteBoolean("auto-finalize", false);
@@ -149,7 +151,7 @@ sealed class StorageDaemon : IAsyncDisposable
             var job = (await session.ExecuteAsync("query-jobs", null, stop))[0];
             switch (job.GetProperty("status").GetString())
             {
-                // Once: it may leave this state between two looks, and does not take the word in the next one.
+                // Send job-complete only once: the job may leave "ready" just after a poll, and its next state rejects the command.
                 case "ready" when !completing:
                     completing = true;
                     await session.ExecuteAsync("job-complete", json => json.WriteString("id", "copy"), stop);
@@ -171,7 +173,7 @@ sealed class StorageDaemon : IAsyncDisposable
     {
         try
         {
-            // Closing the nodes writes what is cached: only then the sockets go.
+            // Quitting writes back QEMU's caches, so it must precede closing the sockets.
             await session.ExecuteAsync("quit", null, CancellationToken.None);
             await process.WaitForExitAsync(CancellationToken.None).WaitAsync(QuitLimit, clock);
         }
@@ -200,7 +202,9 @@ sealed class StorageDaemon : IAsyncDisposable
                 : $"driver=qcow2,node-name={NodeName(chain, layer)},file={NodeName(chain, layer)}f,backing={NodeName(chain, below)}{access}";
     }
 
-    /// <summary>By its place in the chain: QEMU allows 31 characters, and uuids that people choose differ in the last ones.</summary>
+    /// <summary>
+    /// Names a node by its position in the chain. QEMU allows only 31 characters, and user-chosen UUIDs may differ only at the end.
+    /// </summary>
     static string NodeName(IReadOnlyList<ImageLayer> chain, ImageLayer layer) => $"layer{chain.TakeWhile(other => other != layer).Count()}";
 
     static string? Last(string complaint) => complaint.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).LastOrDefault();

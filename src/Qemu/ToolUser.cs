@@ -2,17 +2,19 @@ using System.Globalization;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>The user as whom QEMU's tools read images: one who owns nothing, and may open only the sockets that are made for them.</summary>
+/// <summary>The unprivileged user that QEMU's tools run as. It owns no files, and is given access only to the tools' sockets.</summary>
 /// <remarks>
-/// The second wall behind <see cref="VolumeHeader"/>: an image that deceives both readers, ours and QEMU's, still reaches no file of
-/// root. Without root, or in a container that may not change users, the tools run as this program does.
-/// No account has this number: 65520 to 65533 are unused (systemd, UIDS-GIDS). Not <c>nobody</c>, as whom other services run.
+/// This is a second line of defense after <see cref="VolumeHeader"/>: even an image that deceives both our parser and QEMU's cannot reach
+/// root's files. Without root, or in a container that cannot switch users, the tools run as this process's user. The id is in the unused
+/// range 65520 to 65533 (systemd, UIDS-GIDS); <c>nobody</c> would be shared with other services.
 /// </remarks>
 static class ToolUser
 {
     const uint Id = 65533;
 
-    /// <summary>CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID: to change the user, and to reach what it makes.</summary>
+    /// <summary>
+    /// The capabilities needed to switch to that user and manage its files and processes: CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID.
+    /// </summary>
     const ulong Needed = 1 << 0 | 1 << 1 | 1 << 5 | 1 << 6 | 1 << 7;
 
     const UnixFileMode Everything = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
@@ -20,10 +22,10 @@ static class ToolUser
 
     static readonly bool exists = Native.geteuid() == 0 && (Capabilities() & Needed) == Needed && IsMapped("uid_map") && IsMapped("gid_map");
 
-    /// <summary>For setpriv.</summary>
+    /// <summary>The setpriv options that switch to this user.</summary>
     public static string[] Options => exists ? ["--reuid", $"{Id}", "--regid", $"{Id}", "--clear-groups", "--no-new-privs"] : [];
 
-    /// <summary>Lets the tools make sockets there. What this program makes there they can neither remove nor replace.</summary>
+    /// <summary>Lets the tools create sockets in a directory. The sticky bit keeps them from removing or replacing our files.</summary>
     public static void AdmitTo(string directory)
     {
         if (exists)
@@ -33,7 +35,10 @@ static class ToolUser
     }
 
     /// <summary>Lets the tools open a socket in such a directory.</summary>
-    /// <remarks>By its owner, not by a setgid bit on the directory: hardened services may set none, and without CAP_FSETID the kernel drops it silently.</remarks>
+    /// <remarks>
+    /// Uses chown rather than a setgid directory: hardened services may not set that bit, and without CAP_FSETID the kernel silently drops
+    /// it.
+    /// </remarks>
     public static void AdmitToSocket(string path)
     {
         if (exists)
