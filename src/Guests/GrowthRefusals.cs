@@ -3,24 +3,26 @@ using System.Globalization;
 
 namespace OvirtSpm.Guests;
 
-/// <summary>Volumes of this host's guests that need space and do not get it.</summary>
+/// <summary>Tracks the volumes of this host's guests whose extends are being refused.</summary>
 sealed class GrowthRefusals(TimeProvider clock)
 {
-    /// <summary>A guest that needs space asks every 5 s at least: one that is silent for longer has ended, or needs none any more.</summary>
+    /// <summary>
+    /// An extend is retried at least every 5 s, so an entry of this age belongs to a guest that has stopped or needs no more space.
+    /// </summary>
     static readonly TimeSpan Lasts = TimeSpan.FromSeconds(30);
 
-    /// <summary>A planned hand-over takes less, and no guest notices.</summary>
+    /// <summary>Shorter waits are not logged: they occur in every planned handover, and guests do not notice them.</summary>
     static readonly TimeSpan WorthTelling = TimeSpan.FromSeconds(1);
 
     readonly ConcurrentDictionary<Guid, Last> seen = [];
 
-    /// <summary>Told of those that had to wait for an SPM.</summary>
+    /// <summary>Receives an event for each extend that had to wait for an SPM.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
     public long Now => clock.GetTimestamp();
 
-    /// <param name="refusal">Null when it got what it asked for.</param>
-    /// <param name="askedAt">When it was asked; just now unless given.</param>
+    /// <param name="refusal">Null if the extend was granted.</param>
+    /// <param name="askedAt">The request's timestamp; defaults to now.</param>
     public void Note(Guid volume, Refusal? refusal, long? askedAt = null)
     {
         var asked = askedAt ?? Now;
@@ -29,7 +31,7 @@ sealed class GrowthRefusals(TimeProvider clock)
         seen.AddOrUpdate(volume, now, (_, last) =>
         {
             before = IsRecent(last) ? last : null;
-            // An answer that another one overtook: the volume has got its space since.
+            // Ignore a stale refusal if the volume was extended after that request was sent.
             return before is { Why: null } && refusal is not null && before.At >= asked ? last
                 : now.WithoutSpmSince is null ? now : now with { WithoutSpmSince = before?.WithoutSpmSince ?? asked };
         });
@@ -42,7 +44,7 @@ sealed class GrowthRefusals(TimeProvider clock)
         }
     }
 
-    /// <summary>For people: a line for each reason.</summary>
+    /// <summary>Returns one warning per distinct reason.</summary>
     public IReadOnlyList<string> Warnings()
     {
         foreach (var (volume, last) in seen)
@@ -57,13 +59,15 @@ sealed class GrowthRefusals(TimeProvider clock)
 
     bool IsRecent(Last last) => clock.GetElapsedTime(last.At) <= Lasts;
 
-    /// <summary>Without an SPM all lack it, though each was told another time since when.</summary>
+    /// <summary>
+    /// The grouping key. All refusals for lack of an SPM form one group, although their messages contain different times.
+    /// </summary>
     static string Reason(Refusal why) => LacksSpm(why) ? "" : why.Message;
 
     static bool LacksSpm(Refusal why) => why.Code is RefusalCode.Unavailable or RefusalCode.NotLeader;
 
-    /// <param name="Why">Null: it got what it asked for.</param>
-    /// <param name="WithoutSpmSince">When it first asked in vain because there was no SPM; null when that is not why.</param>
+    /// <param name="Why">Null if the extend was granted.</param>
+    /// <param name="WithoutSpmSince">The time of the first request that failed for lack of an SPM; null if that is not the reason.</param>
     sealed record Last(Refusal? Why, long At, long? WithoutSpmSince);
 
     static string Describe(IEnumerable<KeyValuePair<Guid, Last>> same)

@@ -3,7 +3,7 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests;
 
-/// <summary>Tells the history when a guest stops because of its storage, and when it goes on.</summary>
+/// <summary>Records in the event log when a guest is paused because of its storage, and when it resumes.</summary>
 sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
 {
     long? since;

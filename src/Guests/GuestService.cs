@@ -5,12 +5,12 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests;
 
-/// <summary>The guests this node watches: one loop each.</summary>
+/// <summary>Monitors this node's guests, with one loop per guest.</summary>
 sealed class GuestService(
     Func<string, IQmpTransport> transport, Func<string, VolumeKey?> volumeOfSocket, IExtendRequests requests, IStorageProbe storage, GrowthPolicy policy,
     TimeProvider clock, MonitorInstruments instruments, ILogger log)
 {
-    /// <summary>QEMU answers within milliseconds; one that is not there yet is watched all the same.</summary>
+    /// <summary>QEMU answers the first poll within milliseconds; one that has not started yet is watched anyway.</summary>
     static readonly TimeSpan FirstLook = TimeSpan.FromSeconds(1);
 
     /// <summary>A threshold that no write passes.</summary>
@@ -19,22 +19,22 @@ sealed class GuestService(
     /// <summary>libvirt has no event for <c>virsh blockresize</c> or an external snapshot.</summary>
     static readonly TimeSpan LibvirtPoll = TimeSpan.FromSeconds(5);
 
-    /// <summary>As for a file name. Percent-encoded, it still fits into a request line.</summary>
+    /// <summary>The limit of a file name. Even percent-encoded, such a name fits into an HTTP request line.</summary>
     const int LongestName = 255;
 
     readonly ConcurrentDictionary<string, Watched> guests = [];
     List<WatchGuestRequest>? kept;
 
-    /// <summary>Where it is kept who is watched, so that a node that starts again goes on; null where it is not.</summary>
+    /// <summary>Persists the list of watched guests across node restarts; null if it is not persisted.</summary>
     public IWatchedGuests? Roll { get; init; }
 
-    /// <summary>For volumes that grow without being asked for: what one takes by now. Null where the SPM gives the space.</summary>
+    /// <summary>Returns the allocation of a volume that grows by itself, such as a file. Null if the SPM allocates space.</summary>
     public Func<Guid, long>? GrowsAlone { get; init; }
 
     /// <summary>The space from which guests may take headroom.</summary>
     public Func<long> SpareBytes { get; init; } = () => 0;
 
-    /// <summary>Told of guests that stop for want of their storage, and go on.</summary>
+    /// <summary>Receives the events for guests that are paused because of their storage, and that resume.</summary>
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
     /// <summary>Null where guests are watched only through QMP sockets.</summary>
@@ -42,7 +42,7 @@ sealed class GuestService(
 
     public IReadOnlyList<GuestReply> Guests() => [.. guests.Values.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)];
 
-    /// <summary>For whoever gives them orders.</summary>
+    /// <summary>Returns each guest's request and watch, for callers that send commands to guests.</summary>
     public IReadOnlyList<(WatchGuestRequest Asked, GuestWatch Watch)> Watches()
     {
         lock (guests)
@@ -56,13 +56,13 @@ sealed class GuestService(
     public (string? Name, GuestWatch? Watch) At(string address) =>
         guests.Values.FirstOrDefault(guest => guest.Qmp == address) is { } found ? (found.Name, found.Watch) : default;
 
-    /// <summary>Those that stand because I/O on a disk of this pool failed.</summary>
+    /// <summary>The guests that are paused on an I/O error on a disk of this pool.</summary>
     public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.StandsOnError).Select(guest => guest.Describe());
 
     public IEnumerable<string> PauseWarnings =>
         guests.Values.Select(guest => GuestPauses.Warning(guest.Name, guest.Watch.State)).OfType<string>();
 
-    /// <summary>Begins to watch a guest; asking again changes what becomes of it after a storage error.</summary>
+    /// <summary>Starts watching a guest. Repeating the request updates its resume behavior.</summary>
     public GuestReply Watch(WatchGuestRequest request)
     {
         Watched guest;
@@ -76,7 +76,7 @@ sealed class GuestService(
         return guest.Describe();
     }
 
-    /// <summary>As <see cref="Watch"/>, but answers when the guest's disks were seen: whoever asks at the wrong host learns it at once.</summary>
+    /// <summary>Like <see cref="Watch"/>, but awaits the first poll, so that the reply reveals a wrong host.</summary>
     public async Task<GuestReply> WatchAsync(WatchGuestRequest request)
     {
         var begun = Watch(request);
@@ -93,7 +93,7 @@ sealed class GuestService(
         return guest.Describe();
     }
 
-    /// <summary>Goes on with the guests that an earlier life of this node watched.</summary>
+    /// <summary>Resumes watching the guests that were watched before the node restarted.</summary>
     public void Restore()
     {
         lock (guests)
@@ -107,7 +107,7 @@ sealed class GuestService(
                 }
                 catch (Refusal refusal)
                 {
-                    // Named anew meanwhile, or written by another version.
+                    // The name has been reused in the meantime, or another version wrote the entry.
                     log.Warn($"cannot resume watching guest '{guest.Name}': {refusal.Message}");
                 }
             }
@@ -119,7 +119,7 @@ sealed class GuestService(
         Watched? guest;
         lock (guests)
         {
-            // One that an earlier life watched, and this one not yet, is forgotten, too.
+            // Evaluate both sides: a guest may be in the saved list without having been restored yet.
             if (!guests.TryRemove(name, out guest) & Kept().RemoveAll(other => other.Name == name) == 0)
             {
                 throw Refusal.NotFound($"guest '{name}' is not watched by this node.");
@@ -138,7 +138,7 @@ sealed class GuestService(
         }
         catch (Refusal)
         {
-            // Another caller was first.
+            // Another caller has already removed it.
         }
     }
 
@@ -153,7 +153,7 @@ sealed class GuestService(
         }
     }
 
-    /// <summary>A volume became larger by another way (a held write, a person): the watch moves its threshold.</summary>
+    /// <summary>Makes the watches move their thresholds after an extend that a held write or a user requested.</summary>
     public void Grew(VolumeKey volume, long allocatedBytes)
     {
         foreach (var guest in guests.Values)
@@ -166,10 +166,10 @@ sealed class GuestService(
     public IReadOnlyList<string> NamesWith(Guid volume) =>
         [.. guests.Values.Where(guest => guest.Watch.State.Connected && guest.Disk(volume) is { Phase: not DiskPhase.Lost }).Select(guest => guest.Name).Order(StringComparer.Ordinal)];
 
-    /// <summary>How a volume grows, by what its guest was seen to do; null when none is watched here that has it.</summary>
+    /// <summary>A volume's growth parameters, from its guest's writes; null if no watched guest has it.</summary>
     public GrowthReply? GrowthOf(Guid volume) => guests.Values.Select(guest => guest.Disk(volume)).OfType<DiskState>().FirstOrDefault() is { } disk ? Weigh(disk) : null;
 
-    /// <summary>Null where nobody reckons it.</summary>
+    /// <summary>Returns null for volumes that grow without extends.</summary>
     GrowthReply? Weigh(DiskState disk)
     {
         if (GrowsAlone is not null)
@@ -187,8 +187,8 @@ sealed class GuestService(
             headroom);
     }
 
-    /// <summary>Under the lock of the guests: two askers at once would start two loops, and one of them would never be stopped.</summary>
-    /// <returns>And what to ask for to have it watched so.</returns>
+    /// <summary>The caller must lock <c>guests</c>, or concurrent requests could start two loops and leak one.</summary>
+    /// <returns>The guest, and the normalized request that recreates this watch.</returns>
     (Watched Guest, WatchGuestRequest Begun) Begin(WatchGuestRequest request)
     {
         if (string.IsNullOrWhiteSpace(request.Qmp) || !Path.IsPathRooted(request.Qmp) && MonitorOf(request.Qmp) is null)
@@ -199,7 +199,7 @@ sealed class GuestService(
         var name = request.Name is { Length: > 0 } given ? given : Path.GetFileNameWithoutExtension(request.Qmp);
         if (name.Length == 0 || name.Contains('/') || name.Any(char.IsControl) || name is "." or "..")
         {
-            // It is a part of the address by which the guest is forgotten.
+            // The name is part of the URL for forgetting the guest.
             throw Refusal.Invalid($"'{name}' is not a valid guest name: it must not contain '/' or control characters (--name).");
         }
         if (name.Length > LongestName)
@@ -223,7 +223,7 @@ sealed class GuestService(
         return (guest, begun with { Agent = request.Agent ?? Kept().Find(other => other.Name == name)?.Agent });
     }
 
-    /// <summary>What was asked for last: a guest's loop may not have got to it yet, and one of an earlier life may have no loop yet.</summary>
+    /// <summary>The last requested policy. The guest's loop may not have applied it yet, or not exist after a restart.</summary>
     PausePolicy? Before(string name, string qmp)
     {
         try
@@ -237,7 +237,7 @@ sealed class GuestService(
         }
     }
 
-    /// <summary>Under the lock of the guests. Read once: a file that cannot be read later must not take those along that it still names.</summary>
+    /// <summary>Requires the <c>guests</c> lock. The file is read once, so that a later read error cannot drop guests.</summary>
     List<WatchGuestRequest> Kept()
     {
         if (kept is null)
@@ -288,10 +288,10 @@ sealed class GuestService(
     {
         if (GrowsAlone is not null)
         {
-            // Only a guest that stands for want of space asks, for any: what it gets is the leave to go on.
+            // No threshold is needed. Only a guest paused on ENOSPC makes a request, of a token size; the grant lets it resume.
             return new GrowthDecision(input.AllocatedBytes + 1, Never);
         }
-        // The threshold belongs to the size of now; the target is what is asked for once it is passed.
+        // The threshold applies to the current size; the target is the size to request once it is crossed.
         var (size, maximum, highest, rate, latency, sustained, nominal) = input;
         var headroom = GrowthPolicy.HeadroomBytes(sustained, SpareBytes());
         var (target, threshold) = policy.Plan(size, nominal ?? maximum, maximum, rate, latency, highest, headroom);
@@ -300,7 +300,7 @@ sealed class GuestService(
 
     sealed class Watched
     {
-        /// <summary>More than the longest measurement asks for; the histogram keeps the rest.</summary>
+        /// <summary>More than the longest benchmark needs. Older latencies remain only in the histogram.</summary>
         const int LatenciesKept = 4096;
 
         const string NoDiskHere =
@@ -351,7 +351,7 @@ sealed class GuestService(
             {
                 return new GuestReply(
                     Name, Qmp, state.Connected ? state.RunStatus : "not connected",
-                    // While its monitor answers, a lost disk is one that the guest does not have any more.
+                    // While the monitor is connected, a lost disk has been removed from the guest, so omit it.
                     [.. state.Disks.Where(disk => !state.Connected || disk.Phase != DiskPhase.Lost).Select(Describe)],
                     state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null, state.StandsOnError, ResumeBehaviors.Name(state.Policy.Behavior),
                     state.Policy.Behavior is ResumeBehavior.Kill ? state.Policy.KillAfter.TotalSeconds : null);
@@ -365,7 +365,7 @@ sealed class GuestService(
             growsAlone?.Invoke(disk.Volume.Volume) ?? disk.AllocatedBytes, disk.HighestWrittenBytes, disk.ThresholdBytes is Never ? null : disk.ThresholdBytes, (int)disk.Extends, disk.LastLatency?.TotalMilliseconds,
             disk.Detail.Length > 0 ? disk.Detail : null, history.TryGetValue(disk.Volume, out var seen) ? [.. seen.Milliseconds] : [], weigh(disk));
 
-        /// <summary>Called from the loop after every change: each extend is seen once.</summary>
+        /// <summary>Called after every state change. Logs storage errors, and records each extend's latency once.</summary>
         void Remember(GuestState state)
         {
             if (state.Connected || state.Detail == GuestWatch.NoGuest)

@@ -1,14 +1,17 @@
 namespace OvirtSpm.Guests;
 
-/// <summary>Port: the guests that are watched, kept for the node's next life in the same boot of the machine. They go on writing meanwhile.</summary>
-/// <remarks>Without it an update of the node would let its guests run into the ends of their disks and stay paused. A management layer that tells
-/// each new node what to watch would make it needless.</remarks>
+/// <summary>
+/// Port: persists the list of watched guests across node restarts within one boot. The guests keep writing in the meantime.
+/// </summary>
+/// <remarks>
+/// Without it, guests would fill their volumes after a node upgrade and stay paused, unless a management layer registered them again.
+/// </remarks>
 interface IWatchedGuests
 {
-    /// <returns>Nobody after a boot, and where nothing was kept.</returns>
-    /// <exception cref="IOException">It cannot be read or believed.</exception>
+    /// <returns>An empty list after a reboot, or if nothing was saved.</returns>
+    /// <exception cref="IOException">The list is unreadable or invalid.</exception>
     IReadOnlyList<WatchGuestRequest> Read();
 
-    /// <exception cref="IOException">What was kept before stays.</exception>
+    /// <exception cref="IOException">The write failed, and the previous list is unchanged.</exception>
     void Write(IReadOnlyList<WatchGuestRequest> guests);
 }

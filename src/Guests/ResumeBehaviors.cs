@@ -2,19 +2,19 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Guests;
 
-/// <summary>What becomes of a guest after a storage error, in oVirt's words.</summary>
+/// <summary>oVirt's resume behaviors, which determine what happens to a guest that is paused on a storage error.</summary>
 static class ResumeBehaviors
 {
     public static readonly ImmutableArray<string> Names = ["auto_resume", "leave_paused", "kill"];
 
     public static string Name(ResumeBehavior behavior) => Names[(int)behavior];
 
-    /// <summary>What to ask for to have a guest watched so.</summary>
+    /// <summary>Builds the request that watches a guest with this policy.</summary>
     public static WatchGuestRequest Request(string qmp, string name, PausePolicy policy) =>
         new(qmp, name, Name(policy.Behavior), policy.Behavior is ResumeBehavior.Kill ? policy.KillAfter.TotalSeconds : null);
 
-    /// <param name="before">Of a guest that is watched already: what is not said stays.</param>
-    /// <exception cref="Refusal">It is none.</exception>
+    /// <param name="before">The current policy of a guest that is already watched. Values that the request omits are kept.</param>
+    /// <exception cref="Refusal">The resume behavior or the kill timeout is invalid.</exception>
     public static PausePolicy Policy(WatchGuestRequest request, PausePolicy? before)
     {
         var policy = before ?? PausePolicy.Default;
@@ -32,7 +32,7 @@ static class ResumeBehaviors
         {
             throw Refusal.Invalid("a kill timeout applies only to the resume behavior 'kill'.");
         }
-        // Whoever looks every two seconds cannot keep less; a day is a mistake in the unit.
+        // Polling every 2 s cannot enforce a shorter timeout, and more than a day is probably a unit mistake.
         return seconds is >= 10 and <= 86_400
             ? policy with { KillAfter = TimeSpan.FromSeconds(seconds) }
             : throw Refusal.Invalid($"the kill timeout must be 10 to 86400 seconds, not {seconds}.");

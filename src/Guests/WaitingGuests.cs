@@ -3,16 +3,19 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests;
 
-/// <summary>Guests whose disks are files: they grow by themselves, until the file system is full. Then a guest stands, and goes on when there is space again.</summary>
-/// <param name="place">Of the domain, for people.</param>
-/// <param name="free">What its file system, or pool, has free now.</param>
-/// <param name="most">What a volume that is active here may come to take; null of another one.</param>
+/// <summary>
+/// Handles extend requests for volumes that grow on demand, such as files. Nothing is allocated: a guest that is paused on full storage
+/// resumes once space is free again.
+/// </summary>
+/// <param name="place">The domain's location, for error messages.</param>
+/// <param name="free">Reads the free bytes of the domain's file system or thin pool.</param>
+/// <param name="most">The maximum size of a volume that is active on this host; null for any other volume.</param>
 sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, long?> most, GrowthRefusals refusals, TimeProvider clock) : IExtendRequests
 {
-    /// <summary>Less than this is gone at once.</summary>
+    /// <summary>The free space required to resume a guest; less would be used up immediately.</summary>
     const long Least = 16 << 20;
 
-    /// <summary>A guest that stands again so soon met something else than the end of the file system.</summary>
+    /// <summary>A guest that is paused again this soon has hit another limit, such as a quota.</summary>
     static readonly TimeSpan TooSoon = TimeSpan.FromSeconds(10);
 
     readonly ConcurrentDictionary<Guid, (long At, long FreeBytes)> continued = [];
@@ -25,7 +28,7 @@ sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, 
         return refusal is null ? new ExtendAnswer.Extended(absoluteBytes) : new ExtendAnswer.Refused(refusal.Message);
     }
 
-    /// <summary>All that it may come to need is promised: no size is ever reached.</summary>
+    /// <summary>Reports the volume as allocated up to its maximum size, so that no threshold is ever reached.</summary>
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
         ValueTask.FromResult<VolumeSizes?>(most(volume) is { } bytes ? new VolumeSizes(bytes, bytes) : null);
 

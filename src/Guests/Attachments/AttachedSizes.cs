@@ -3,7 +3,7 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>Has the SPM record the resizes and internal snapshots that a manager's QEMU makes in attached images.</summary>
+/// <summary>Requests that the SPM record the resizes and internal snapshots that a manager's QEMU performs on attached images.</summary>
 sealed class AttachedSizes(AttachmentService disks)
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
@@ -11,7 +11,10 @@ sealed class AttachedSizes(AttachmentService disks)
     readonly LiveHost host = disks.Host;
     readonly ConcurrentDictionary<Guid, (long VirtualBytes, int Snapshots)> recorded = [];
 
-    /// <summary>Attaching and detaching need no SPM. It checks the image again before any operation that depends on the record.</summary>
+    /// <summary>
+    /// Best effort, because attaching and detaching must work without an SPM. The SPM rechecks the image before any operation that depends
+    /// on the record.
+    /// </summary>
     public async Task TryRecordAsync(VolumeInfo top)
     {
         if (top.Slot.IsFlatCow())
@@ -20,7 +23,9 @@ sealed class AttachedSizes(AttachmentService disks)
         }
     }
 
-    /// <summary>The disks of polled guests whose images have changed, each with the job that follows the change.</summary>
+    /// <summary>
+    /// Returns the disks of polled guests whose size or snapshot count has changed, each with a job that records the change.
+    /// </summary>
     public IEnumerable<(Guid Volume, Func<Task> Follow)> Changed()
     {
         var written = disks.List.All.Where(one => one.State == AttachmentState.Writer).ToLookup(one => one.Volume);
@@ -42,7 +47,7 @@ sealed class AttachedSizes(AttachmentService disks)
         using var held = await disks.List.LockAsync(attachment.Disk);
         if (disks.List.Current(attachment)?.State == AttachmentState.Writer && host.Find(attachment.Volume) is { ReadOnly: false })
         {
-            // Loads the new maximum.
+            // Reload the volume's maximum size.
             await host.Volumes.TurnAsync(attachment.Volume, LayerUse.Top);
             watch.LookAnew();
             recorded[attachment.Volume] = sizes;

@@ -10,7 +10,7 @@ enum AttachmentState
     /// <summary>G4, on the destination: writes wait until the source has yielded.</summary>
     Incoming,
 
-    /// <summary>G4, on the source: requests wait until the guest exits or the disk is taken back.</summary>
+    /// <summary>G4, on the source: I/O is held until the guest exits or this host becomes the writer again.</summary>
     Yielded,
 
     /// <summary>The migration left the disk on the other host. Every request of this host's guest fails.</summary>
@@ -19,11 +19,11 @@ enum AttachmentState
 
 /// <summary>One use of one disk on this host. It is recorded before the disk is activated, and removed after it is deactivated.</summary>
 /// <param name="Disk">See <see cref="DiskLookup.IdOf"/>.</param>
-/// <param name="Volume">The top when it was last checked.</param>
+/// <param name="Volume">The disk's top volume when it was last checked.</param>
 /// <param name="Guest">Where the guest is watched: a QMP socket or a <see cref="LibvirtAddress"/>; empty for none.</param>
 sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState State)
 {
-    /// <summary>Changes with every start of the guest, so that a late cleanup spares the next one.</summary>
+    /// <summary>Changes with every start of the guest, so that a late cleanup does not affect the next run's attachment.</summary>
     public Guid Start { get; init; } = Guid.NewGuid();
 
     public string? GuestName { get; init; }
@@ -31,7 +31,7 @@ sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState S
     /// <summary>Name of the disk's link.</summary>
     public string? Link { get; init; }
 
-    /// <summary>It was activated by hand before, and stays active afterwards.</summary>
+    /// <summary>The disk was activated manually before it was attached, so it stays active after it is detached.</summary>
     public bool WasActive { get; init; }
 
     /// <summary>Id of the host at the other end of a migration.</summary>
@@ -40,7 +40,7 @@ sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState S
     /// <summary>QEMU was seen to take part in that migration.</summary>
     public bool IsMigrating { get; init; }
 
-    /// <summary>The guest has exited, and the attachment ends as soon as it can.</summary>
+    /// <summary>The guest has exited, so the disk is detached as soon as possible.</summary>
     public bool HasEnded { get; init; }
 
     /// <summary>The guest wrote to an external snapshot. The disk stays attached, because the pool's copy is outdated.</summary>

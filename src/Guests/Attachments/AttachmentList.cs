@@ -24,13 +24,13 @@ sealed class AttachmentList(string directory, Guid boot, ILogger log)
         }
     }
 
-    /// <returns>Its present form; null when it has ended or its guest was started again.</returns>
+    /// <returns>The attachment's current state; null if it was removed or replaced, as when its guest restarts.</returns>
     public Attachment? Current(Attachment earlier) => All.Find(one => one.Start == earlier.Start);
 
     /// <exception cref="IOException">Nothing was recorded.</exception>
     public void Put(Attachment attachment) => Change(list => list.RemoveAll(other => other.Key == attachment.Key).Add(Logged(attachment)));
 
-    /// <summary>Changes those that are still there, in one write.</summary>
+    /// <summary>Updates those of the attachments that still exist, in one write.</summary>
     public void Update(IReadOnlyList<Attachment> which, Func<Attachment, Attachment> change) =>
         Change(list => [.. list.Select(one => which.Any(wanted => wanted.Start == one.Start) ? Logged(change(one)) : one)]);
 

@@ -11,11 +11,11 @@ sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
 
     public DataRoute Route { get; init; } = DataRoute.Managed;
 
-    /// <summary>Name of the disk's link, and the place in the chain that it leads to; null for none.</summary>
+    /// <summary>The name of the disk's link, and the depth in the chain of the volume that it points to; null for no link.</summary>
     public (string Name, int Depth)? Link { get; init; }
 }
 
-/// <summary>Activates disks for managers and deactivates them again. Both can be repeated at any point.</summary>
+/// <summary>Attaches and detaches disks for VM managers. Both operations can safely be repeated after an interruption.</summary>
 sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList list)
 {
     /// <summary>The task of a guest that has just exited is settled within 9 s.</summary>
@@ -41,7 +41,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     public bool IsInTask(Attachment attachment) =>
         tasks.Running.Any(task => task.Images.Contains(attachment.Disk) || task.Note.Qmp.Length > 0 && task.Note.Qmp == attachment.Guest);
 
-    /// <summary>Reads the pool's volumes once no task changes the chains of these disks.</summary>
+    /// <summary>Waits until no task is changing the chains of these disks, and returns the pool's volumes.</summary>
     /// <param name="ids">UUIDs of images or volumes.</param>
     /// <param name="toWrite">R38: a silent host whose task blocks a disk is fenced.</param>
     public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(IReadOnlyList<Guid> ids, bool toWrite)
@@ -97,7 +97,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         return wanted;
     }
 
-    /// <summary>Ends an attachment, unless it has been replaced meanwhile.</summary>
+    /// <summary>Removes an attachment, unless it has been replaced in the meantime.</summary>
     /// <exception cref="Refusal">The disk is open.</exception>
     public async Task DetachAsync(Attachment attachment)
     {
@@ -116,7 +116,9 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <summary>G4: the disk stays on the other host, and this host's QEMU may have cached an outdated image.</summary>
+    /// <summary>
+    /// G4: forcibly deactivates disks that stay on the other host, because this host's QEMU may have cached stale image metadata.
+    /// </summary>
     public async Task LoseAsync(IReadOnlyList<Attachment> attachments, string why)
     {
         using var held = await list.LockAsync(attachments.Select(one => one.Disk));
@@ -128,7 +130,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <returns>Null when the guest cannot be asked now.</returns>
+    /// <returns>Null if the guest cannot be queried at the moment.</returns>
     public async Task<MigrationPhase?> PhaseAsync(Attachment attachment)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(host.Ending);
@@ -153,8 +155,8 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
 
     static string Called(VolumeInfo top) => top.Alias is { } alias ? $"disk '{alias}'" : $"volume {top.Name}";
 
-    /// <summary>Ends the attachments that are in the way.</summary>
-    /// <returns>The caller's earlier attachment, if it is what is requested.</returns>
+    /// <summary>Removes the attachments that conflict with the request, or fails if one of them is in use.</summary>
+    /// <returns>The caller's existing attachment, if it already satisfies the request.</returns>
     async Task<Attachment?> KeepAsync(Attachment wanted, AttachOrder order, VolumeInfo top)
     {
         foreach (var old in list.All.Where(old => old.Disk == order.Disk))
@@ -224,7 +226,10 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <summary>Idle attachments on other hosts give way. Readers are asked, too: during a switchover, a disk has no writer.</summary>
+    /// <summary>
+    /// Activates a disk for writing after requesting that other hosts drop their idle attachments. This includes readers, because a disk
+    /// has no writer during a switchover.
+    /// </summary>
     async Task TakeAsync(Func<Task> activate, Guid disk, VolumeInfo top)
     {
         int? downWriter = null;
@@ -284,7 +289,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <summary>Under the disk's lock.</summary>
+    /// <summary>The caller must hold the disk's lock.</summary>
     async Task EndAsync(Attachment attachment)
     {
         var top = DiskLookup.TryFind(attachment.Disk, await host.Volumes.ReadAsync());
@@ -313,7 +318,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <summary>The directory outlives a reboot, and a link there must not lead to a volume that is not active.</summary>
+    /// <summary>Removes links to inactive volumes, which can remain because the directory survives a reboot.</summary>
     public void PruneLinks() => host.Links.Prune((name, id, isLink) =>
         !isLink || (DiskLinks.Parse(name)!.Value.IsDisk ? list.All.Exists(one => one.Link == name) : host.Find(id) is not null));
 }

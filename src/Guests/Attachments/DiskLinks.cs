@@ -3,13 +3,15 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>The directory in which each disk has one path for its whole life.</summary>
-/// <remarks><code>
-/// NAME.DISK-UUID   attached: a link to a volume of the disk; otherwise to the <see cref="Placeholder"/>
-/// VOLUME-UUID      a link to an active volume, which is where the qcow2 header of its child leads
-/// </code></remarks>
-/// <param name="folder">As guests' configurations name it.</param>
-/// <param name="store">Where it really is: it may hold files of users, which a reboot would lose in <c>/run</c>.</param>
+/// <summary>The directory that gives each disk a permanent path.</summary>
+/// <remarks>
+/// <code>
+/// NAME.DISK-UUID   a link to a volume of the disk while it is attached, otherwise to the <see cref="Placeholder"/>
+/// VOLUME-UUID      a link to an active volume; it resolves the backing file name in its child's qcow2 header
+/// </code>
+/// </remarks>
+/// <param name="folder">The directory's path in guest configurations.</param>
+/// <param name="store">Its real, persistent location. It may contain users' files, which a reboot would lose in <c>/run</c>.</param>
 sealed partial class DiskLinks(string folder, string store)
 {
     const string Draft = ".draft";
@@ -40,7 +42,7 @@ sealed partial class DiskLinks(string folder, string store)
     /// <summary>A file that libvirt has created here, such as an external snapshot. Its name may look like a disk's.</summary>
     public bool IsForeign(string path) => Contains(path) && !IsOurs(new FileInfo(path));
 
-    /// <summary>Where one of the links leads; any other path as it is.</summary>
+    /// <summary>Returns the target of one of these links, or any other path unchanged.</summary>
     public string Resolve(string path) => Contains(path) ? new FileInfo(path).LinkTarget ?? path : path;
 
     /// <summary>Links an active volume under its UUID.</summary>
@@ -95,7 +97,7 @@ sealed partial class DiskLinks(string folder, string store)
     }
 
     /// <summary>Removes the links that are not wanted. Files are never touched.</summary>
-    /// <param name="isWanted">Given the name, its UUID, and whether it leads to a volume.</param>
+    /// <param name="isWanted">Receives the link's name, its UUID, and whether it points to a volume rather than the placeholder.</param>
     public void Prune(Func<string, Guid, bool, bool> isWanted)
     {
         lock (gate)
@@ -130,7 +132,9 @@ sealed partial class DiskLinks(string folder, string store)
         }
     }
 
-    /// <summary>Lets a stopped node's state directory be deleted, and an earlier release use it.</summary>
+    /// <summary>
+    /// Clears the immutable flag, so that a stopped node's state directory can be deleted, or used by an earlier release.
+    /// </summary>
     public void Stop()
     {
         lock (gate)

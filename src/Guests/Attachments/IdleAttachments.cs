@@ -5,7 +5,7 @@ using OvirtSpm.Guests.Live;
 namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>R47: detaches idle disks before the node stops, because other hosts cannot take them from a stopped node.</summary>
-/// <remarks>That a disk is not open does not suffice: its guest may be starting, or reconnecting to its NBD socket.</remarks>
+/// <remarks>A disk that is not open is not necessarily idle: its guest may be starting, or reconnecting to its NBD socket.</remarks>
 sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Func<bool> isHostStopping)
 {
     /// <summary>The task of a guest that has exited is settled within 9 s.</summary>
@@ -51,7 +51,7 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
         }
     }
 
-    /// <summary>A guest that was never seen may be about to start.</summary>
+    /// <summary>Requires an earlier QMP session, because a guest that was never connected may be about to start.</summary>
     bool HasExited(string qmp) => host.Guests.At(qmp).Watch is { State.Sessions: > 0 } && HasNoListener(qmp);
 
     public static bool HasNoListener(string qmp)

@@ -5,7 +5,7 @@ namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>G4 for attachments, on the destination of a migration: claims a guest's disks when it arrives or first writes.</summary>
 /// <remarks>
-/// libvirt runs no hook at the switchover, and QEMU may write before it resumes the guest, so nothing else can be awaited.
+/// These are the only usable triggers: libvirt runs no hook at the switchover, and QEMU may write before it resumes the guest.
 /// </remarks>
 sealed class IncomingDisks(AttachmentService disks)
 {
@@ -15,9 +15,7 @@ sealed class IncomingDisks(AttachmentService disks)
     readonly LiveHost host = disks.Host;
     readonly AttachmentList list = disks.List;
 
-    /// <summary>
-    /// The generation of the host id in which a claim was granted. Once that ends, the source may have taken the disk back.
-    /// </summary>
+    /// <summary>This host's generation when each claim was granted. After a rejoin, the source may have become the writer again.</summary>
     readonly ConcurrentDictionary<Guid, ulong> granted = [];
 
     /// <summary>Runs until the guest has no incoming disk.</summary>
@@ -67,7 +65,7 @@ sealed class IncomingDisks(AttachmentService disks)
         return true;
     }
 
-    /// <summary>A node that has restarted serves them read-only.</summary>
+    /// <summary>Holds the incoming disks' writes again, because a restarted node serves them as plain read-only volumes.</summary>
     async Task StandByAsync(string guest)
     {
         foreach (var one in Incoming(guest))
@@ -106,7 +104,8 @@ sealed class IncomingDisks(AttachmentService disks)
                 {
                     throw;
                 }
-                // A4: that the writer has gone does not make this QEMU's view of the image current. On files, its lock does.
+                // G4: even if the writer is gone, this QEMU may have cached stale image metadata, so it must not write. In a file domain,
+                // QEMU's own lock protects the image (F2).
                 if (!disks.IsFile)
                 {
                     await disks.LoseAsync(incoming, refused.Reason == OutgoingDisks.Stays ? refused.Message : "the source host is down");

@@ -5,7 +5,7 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>Attachments as the API offers them, and the loop that completes what requests have begun.</summary>
+/// <summary>The attachment API, and the background loop that completes migrations, detaches and size updates.</summary>
 sealed class ManagedDisks(AttachmentService disks) : IAttachments
 {
     static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(500), Retry = TimeSpan.FromSeconds(1);
@@ -211,7 +211,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 await disks.DetachAsync(one);
                 continue;
             }
-            // The source of a migration gives up its guest for this reason only.
+            // Report InUse only once the guest has fully arrived: only that refusal reason makes the source cut off its own QEMU.
             var isSettled = one.Peer is null && await disks.PhaseAsync(one) is MigrationPhase.Arrived or MigrationPhase.None;
             throw new Refusal(RefusalCode.Conflict, $"{one.User} is using it there. Stop or migrate that guest first.")
             {

@@ -3,15 +3,15 @@ using OvirtSpm.Guests.Live;
 namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>
-/// G4 for attachments, on the source of a migration: yields the disks at the switchover, and takes them back if it fails.
+/// G4 for attachments, on the source of a migration: yields the disks at the switchover, and reclaims them if the migration fails.
 /// </summary>
 /// <remarks>
-/// A disk that another host expects stays active here until that host has it or has given up. So the destination never has to infer
-/// from a missing writer that its guest is the real one.
+/// A disk that another host expects stays active here until that host has become its writer or has given up. The destination thus never has
+/// to infer from a missing writer that its copy of the guest is the valid one.
 /// </remarks>
 sealed class OutgoingDisks(AttachmentService disks)
 {
-    /// <summary>Reason of the refusal of a claim that will never be granted.</summary>
+    /// <summary>The refusal reason for a claim that will never be granted.</summary>
     public const string Stays = "GUEST_STAYS";
 
     static readonly TimeSpan Often = TimeSpan.FromMilliseconds(50), Seldom = TimeSpan.FromMilliseconds(250);
@@ -49,7 +49,7 @@ sealed class OutgoingDisks(AttachmentService disks)
             throw Refusal.Conflict($"{own.User} is using it there, and is not being migrated. Stop or migrate that guest first.");
         }
         using var held = await list.LockAsync(own.Disk);
-        // A new Start: what was observed of an earlier migration must not end this one.
+        // Assign a new Start, so that stale observations of an earlier migration cannot cancel this one.
         list.Update([own], one => one.State != AttachmentState.Writer ? one : one with
         {
             Volume = asked.Volume, Peer = asked.Host, Start = Guid.NewGuid(),
@@ -88,7 +88,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         {
             if (one is { IsLeaving: false, IsCovered: false } && !disks.IsInTask(one))
             {
-                // The loop repeats it, and reports what fails.
+                // On failure, the loop in ManagedDisks retries and reports the error.
                 await disks.DetachAsync(one).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -198,7 +198,7 @@ sealed class OutgoingDisks(AttachmentService disks)
     async Task TakeBackAsync(List<Attachment> yielded)
     {
         using var held = await list.LockAsync(yielded.Select(one => one.Disk));
-        // First: from here on no claim is granted, not even after a restart of the node.
+        // Record this first, so that no further claim is granted, even after a restart of the node.
         list.Update(yielded, one => one.State == AttachmentState.Yielded ? one with { Peer = host.Id } : one);
         foreach (var one in yielded.Where(one => list.Current(one)?.State == AttachmentState.Yielded))
         {

@@ -3,7 +3,7 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>What the other hosts have to do with a disk.</summary>
+/// <summary>Queries which other hosts use a disk, and sends requests to them.</summary>
 sealed class Peers(LiveHost host)
 {
     /// <returns>Null when no other host has the volume active for writing.</returns>

@@ -5,7 +5,7 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>Where a disk's path leads while the disk is not attached: a socket without a listener.</summary>
+/// <summary>The target of a disk's path while the disk is not attached: a socket without a listener.</summary>
 /// <remarks>It exists, as virt-install requires, but no program can open it, and libvirt does not list it as a volume.</remarks>
 static class Placeholder
 {

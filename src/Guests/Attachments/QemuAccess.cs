@@ -2,7 +2,7 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <summary>Lets libvirt's QEMU open what libvirt does not assign to it, such as NBD sockets and the scratch file of a backup.</summary>
+/// <summary>Gives libvirt's QEMU access to paths for which libvirt does not, such as NBD sockets and a backup's scratch file.</summary>
 /// <param name="guestGroup">The node's setting; without it, the group that distributions run QEMU as.</param>
 sealed class QemuAccess(string? guestGroup)
 {

@@ -14,7 +14,7 @@ sealed partial class BackupCatalog
     readonly Func<string, IImageFile> open;
 
     /// <param name="images">Reads only the backups of these images; null for all.</param>
-    /// <param name="earlier">The files that it has verified are not read again.</param>
+    /// <param name="earlier">A catalog whose verification results are reused.</param>
     public BackupCatalog(
         string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null, BackupCatalog? earlier = null)
     {
@@ -52,7 +52,7 @@ sealed partial class BackupCatalog
 
     public static bool IsOf(string file, string image) => file.EndsWith($"-{image.Split('-')[0]}.qcow2", StringComparison.Ordinal);
 
-    /// <summary>Whether a user's word is an image's UUID, or at least as much of it as the file names have.</summary>
+    /// <summary>Whether the text is an image's UUID, or a prefix of it at least as long as the one in the file names.</summary>
     public static bool IsImage(string typed, string image) =>
         typed.Length >= ShortestPrefix && image.StartsWith(typed, StringComparison.OrdinalIgnoreCase);
 

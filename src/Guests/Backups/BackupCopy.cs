@@ -5,7 +5,7 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Backups;
 
-/// <summary>Reads one export of a backup into a qcow2 file: all of its data, or what changed.</summary>
+/// <summary>Copies one NBD export of a backup to a qcow2 file: all of its data, or only the changed blocks.</summary>
 static class BackupCopy
 {
     const int MapStepBytes = 1 << 30;
@@ -25,7 +25,8 @@ static class BackupCopy
         List<DiskRun> runs = [];
         foreach (var run in await MapAsync(disk, 0, export.SizeBytes, IsSame, stop))
         {
-            // QEMU looks at the scratch volume, then at the disk. What the guest zeroed in between is in the scratch volume by the second look.
+            // Query zero ranges twice. QEMU checks the scratch volume and then the disk, so data that the guest zeroes in between looks
+            // like a hole. By the second query, that data is in the scratch volume.
             runs.AddRange(run.Same && export.Context is null ? await MapAsync(disk, run.Start, run.Start + run.Length, IsSame, stop) : [run]);
         }
         var read = 0L;

@@ -5,11 +5,13 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Backups;
 
-/// <summary>What <c>NAME.json</c> says of the <c>NAME.qcow2</c> beside it. It is written last: without it there is no backup.</summary>
-/// <param name="Id">Of this backup.</param>
-/// <param name="Base">Id of the backup over which it is laid; null for a full one.</param>
-/// <param name="Image">The same for all backups of one disk.</param>
-/// <param name="Sha256">Of the qcow2 file.</param>
+/// <summary>
+/// The file <c>NAME.json</c> that describes <c>NAME.qcow2</c>. It is written last, so a backup is complete only if it exists.
+/// </summary>
+/// <param name="Id">This backup's id.</param>
+/// <param name="Base">The id of the backup that this increment is based on; null for a full backup.</param>
+/// <param name="Image">The disk's image UUID, which is the same for all of its backups.</param>
+/// <param name="Sha256">The checksum of the qcow2 file.</param>
 sealed record BackupManifest(int Version, string Id, string Checkpoint, string? Base, string? Since, string Image, string? Alias, long SizeBytes, DateTimeOffset Taken, string Sha256)
 {
     public const int Current = 1;
@@ -50,7 +52,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         return Convert.ToHexStringLower(await SHA256.HashDataAsync(file, stop));
     }
 
-    /// <summary>Whether a manifest beside the file says that this very file is an increment.</summary>
+    /// <summary>Whether a manifest next to the file marks it as an increment, and matches its checksum.</summary>
     public static async Task<bool> IsIncrementAsync(string path, IImageArea file, CancellationToken stop)
     {
         try
@@ -65,7 +67,9 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         }
     }
 
-    /// <summary>Whether the file is as it was written, apart from a backing file that was named in an increment to look at it.</summary>
+    /// <summary>
+    /// Whether the file matches the checksum. A backing file name that a user has added to an increment, to inspect it, is ignored.
+    /// </summary>
     public async Task<bool> DescribesAsync(IImageArea file, CancellationToken stop)
     {
         Qcow2Extensions? rewritten;
@@ -97,7 +101,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     public static IEnumerable<string> FilesIn(string folder, string pattern) =>
         Directory.GetFiles(folder, pattern).Where(file => !Path.GetFileName(file).StartsWith("._", StringComparison.Ordinal));
 
-    /// <exception cref="Refusal">It is none.</exception>
+    /// <exception cref="Refusal">The file is not a valid manifest.</exception>
     public static BackupManifest Read(string path)
     {
         try

@@ -28,7 +28,9 @@ static class BackupOrder
         return ordered;
     }
 
-    /// <summary>Whether a backup may be newer than one that only an earlier release's number ranks above it.</summary>
+    /// <summary>
+    /// Whether a backup's date contradicts its rank below a backup from an earlier release, which is ordered only by its number.
+    /// </summary>
     public static bool MayBeNewer(StoredBackup backup, StoredBackup than) =>
         than.Manifest.After is null && backup.Manifest.Taken > than.Manifest.Taken && backup.Manifest.Taken <= DateTimeOffset.UtcNow;
 }

@@ -42,7 +42,7 @@ static class BackupPruning
     {
         try
         {
-            // Deleting a link would succeed whatever it leads to.
+            // Skip a symlink: deleting it would succeed even if its target is not empty.
             if (new DirectoryInfo(folder).LinkTarget is null)
             {
                 Directory.Delete(folder);

@@ -1,10 +1,10 @@
 namespace OvirtSpm.Guests.Backups;
 
-/// <summary>Finds the files of one disk in the backups that a person names, and proves that each continues the one before.</summary>
+/// <summary>Finds one disk's files in the backups that the user names, and verifies that they form an intact chain.</summary>
 static class BackupSet
 {
     /// <param name="places">Directories or files, the full backup first.</param>
-    /// <param name="disk">Its alias or its image's uuid, where the first directory has several.</param>
+    /// <param name="disk">The disk's alias or image UUID, needed if the first directory contains several disks.</param>
     public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(
         IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
     {

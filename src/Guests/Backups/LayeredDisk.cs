@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Guests.Backups;
 
-/// <summary>What qcow2 files read as when each is laid over the one before. No name in a header is followed.</summary>
+/// <summary>Reads a chain of qcow2 files as one disk. Backing file names in the headers are ignored.</summary>
 sealed class LayeredDisk : IImageFile
 {
     static readonly Comparer<MapExtent> ByStart = Comparer<MapExtent>.Create((one, other) => one.Start.CompareTo(other.Start));
@@ -14,7 +14,7 @@ sealed class LayeredDisk : IImageFile
 
     public bool HasChanged => layers.Exists(layer => layer.File.HasChanged);
 
-    /// <summary>Takes the file over.</summary>
+    /// <summary>Adds a file as the new top layer, and takes ownership of it.</summary>
     public async Task AddAsync(string name, IImageFile file)
     {
         layers.Insert(0, (file, []));
@@ -55,11 +55,11 @@ sealed class LayeredDisk : IImageFile
 
     public void Dispose() => layers.ForEach(layer => layer.File.Dispose());
 
-    /// <returns>No file for zeros; up to where on the disk it goes on so.</returns>
+    /// <returns>The file and offset that hold the data, or a null file for zeros; and the disk offset at which this run ends.</returns>
     (IImageFile? File, long FileOffset, long End) Locate(long offsetBytes)
     {
         var end = SizeBytes;
-        // An older one may be smaller.
+        // An older layer may have a smaller virtual size.
         foreach (var (file, map) in layers.TakeWhile(layer => layer.Map is [.., var last] && offsetBytes < last.Start + last.Length))
         {
             var index = map.BinarySearch(new MapExtent(offsetBytes, 0, default, null), ByStart);

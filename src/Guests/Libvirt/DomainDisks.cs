@@ -3,8 +3,8 @@ using OvirtSpm.Guests.Attachments;
 
 namespace OvirtSpm.Guests.Libvirt;
 
-/// <summary>A disk of a domain that is in this pool, with what each of its layers names.</summary>
-/// <param name="Above">Images above the pool's volumes: external snapshots.</param>
+/// <summary>A libvirt disk element that refers to this pool, with the disk or volume that each of its layers names.</summary>
+/// <param name="Above">The number of external snapshot images above the pool's volumes.</param>
 /// <param name="Names">From the uppermost volume down; null for a layer that is not in the pool.</param>
 sealed record PoolDisk(DomainDisk Xml, int Above, IReadOnlyList<(Guid Id, bool IsDisk)?> Names)
 {
@@ -48,10 +48,10 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public DiskLayer SocketOf(VolumeInfo volume) => new(
         volume.Uuid, Path.Combine(sockets, $"{volume.Uuid}.sock"), IsDevice: false, volume.Slot?.Format == VolumeFormat.Raw, false);
 
-    /// <summary>It uses the path that lasts, not the element that <c>spm volume activate</c> prints.</summary>
+    /// <summary>Whether the element uses the disk's permanent path, rather than what <c>spm volume activate</c> prints.</summary>
     public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");
 
-    /// <returns>The present top of the disk that the element means; null when that is gone.</returns>
+    /// <returns>The current top volume of the disk that the element refers to; null if the disk does not exist.</returns>
     public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all)
     {
         foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
@@ -90,7 +90,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
             : chain;
     }
 
-    /// <summary>For the path that lasts, whose element users and their tools write themselves.</summary>
+    /// <summary>
+    /// Validates the options of an element with a permanent path, because users and their tools write such elements themselves.
+    /// </summary>
     /// <param name="present">How this host presents the top.</param>
     public static void VerifyOptions(DomainXml domain, PoolDisk disk, VolumeInfo top, DiskLayer present)
     {

@@ -89,7 +89,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     }
 
     /// <summary>
-    /// libvirt writes volumes into the stored definition at a snapshot and at a commit. This puts the disks' own paths back.
+    /// Restores the disks' permanent paths in the stored definition, where libvirt writes volume paths after a snapshot or commit.
     /// </summary>
     public async Task RestoreAsync(Guid domain)
     {
@@ -141,7 +141,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     }
 
     /// <summary>Gives disks of a domain's definition new sources, in one step.</summary>
-    /// <param name="tops">By target.</param>
+    /// <param name="tops">The new top volumes, by target device name.</param>
     public async Task RedefineAsync(Guid domain, IReadOnlyDictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
         var stored = await Virsh.DefinitionAsync(domain);
@@ -203,7 +203,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     {
         if (layer.IsSocket)
         {
-            // Sockets have no directory in which libvirt could follow the headers.
+            // Spell out the chain, because libvirt cannot resolve backing file names relative to an NBD socket.
             return LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
         }
         host.Links.Offer(name ??= DiskLinks.NameOf(DiskLookup.IdOf(top, all), top));

@@ -147,7 +147,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         }
     }
 
-    /// <summary>Decided without libvirt, which stops before the node does.</summary>
+    /// <summary>Checks the pid file instead of querying libvirt, which stops before the node does.</summary>
     public bool HasExited(Attachment attachment)
     {
         var pidFile = $"/run/libvirt/qemu/{attachment.GuestName}.pid";
@@ -205,7 +205,9 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         }
     }
 
-    /// <summary>For a disk that was activated for a copy. If the guest has stopped since, the loop ends this attachment.</summary>
+    /// <summary>
+    /// Attaches a disk that was activated as a copy target to its guest. If the guest has stopped since, the loop detaches it.
+    /// </summary>
     async Task AdoptAsync(Guid domain, string? name, VolumeInfo top)
     {
         if (host.Find(top.Uuid) is not { ReadOnly: false })
@@ -247,7 +249,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         await managed.ReleaseAsync(attachments);
     }
 
-    /// <summary>Of a guest without a connected watch: it is starting, libvirt is down, or its stop was missed.</summary>
+    /// <summary>Checks a guest that has no connected watch: it is starting, libvirt is down, or its stop was missed.</summary>
     async Task ReconcileAsync(string guest)
     {
         var own = disks.List.All.FindAll(one => one.Guest == guest && !one.HasEnded);
@@ -262,14 +264,15 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         }
         if (isActive == true)
         {
-            // QEMU reads an image that has bitmaps to describe it, so the watch cannot connect before QEMU can open the new sockets.
+            // Grant access to the new sockets first. QEMU reads an image with bitmaps in order to describe it, so the watch cannot connect
+            // until QEMU can open them.
             var all = await host.Volumes.ReadAsync();
             Admit(own.Select(one => DiskLookup.TryFind(one.Disk, all)).OfType<VolumeInfo>()
                 .SelectMany(top => SnapshotList.ChainOf(top, all)).Where(volume => host.Find(volume.Uuid) is not null));
         }
     }
 
-    /// <summary>After each look at a guest: notes external snapshots, and detaches the disks that were unplugged.</summary>
+    /// <summary>Runs after each poll of a guest: records external snapshots, and detaches unplugged disks.</summary>
     async Task FollowDisksAsync(string guest, GuestState state)
     {
         starting.TryRemove(guest, out _);
@@ -299,7 +302,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
             return;
         }
         var all = await host.Volumes.ReadAsync();
-        // The look may be older than a hot-plug or a restart of the guest.
+        // Poll again, because the last poll may predate a hot-plug or a restart of the guest.
         if (host.Guests.At(guest).Watch?.Session is not { } session)
         {
             return;

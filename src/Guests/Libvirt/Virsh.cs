@@ -4,7 +4,7 @@ using OvirtSpm.Linux.Processes;
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>
-/// Runs <c>virsh</c>, for the rare changes of a domain. Only XML and UUIDs are read from it: its tables are no stable format.
+/// Runs <c>virsh</c> for infrequent changes to a domain. Its tables are never parsed, because their format is not stable.
 /// </summary>
 static class Virsh
 {
@@ -14,7 +14,7 @@ static class Virsh
     public static Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
         CallAsync([verb, "--domain", domain, .. arguments]);
 
-    /// <param name="arguments">The last one takes the file.</param>
+    /// <param name="arguments">The path of a temporary file with the document is appended to these.</param>
     public static Task<string> RunAsync(string verb, string domain, XElement document, params string[] arguments) =>
         CallAsync([verb, "--domain", domain, .. arguments], document);
 

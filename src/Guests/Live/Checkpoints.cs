@@ -2,8 +2,10 @@ using System.Globalization;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>A moment of a disk that a backup has: a bitmap <c>spm/NAME/TASK/TIME</c> records what was written since.</summary>
-/// <param name="Task">That made it; tells it from a former one of the same name.</param>
+/// <summary>
+/// The point in time at which a disk was backed up. The dirty bitmap <c>spm/NAME/TASK/TIME</c> tracks the writes since then.
+/// </summary>
+/// <param name="Task">The task that created it, which distinguishes it from earlier checkpoints of the same name.</param>
 sealed record Checkpoint(string Name, string Task, long UnixMilliseconds)
 {
     public string Bitmap => $"spm/{Name}/{Task}/{UnixMilliseconds}";
@@ -12,13 +14,17 @@ sealed record Checkpoint(string Name, string Task, long UnixMilliseconds)
         bitmap.Name.Split('/') is ["spm", var name, var task, var time] && long.TryParse(time, CultureInfo.InvariantCulture, out var when) ? new(name, task, when) : null;
 }
 
-/// <summary>G5: the top of a disk has all of each bitmap, and each records for as long as it exists.</summary>
+/// <summary>
+/// G5: ensures that a disk's top volume has the complete bitmap of every checkpoint. A bitmap records for as long as it exists.
+/// </summary>
 static class Checkpoints
 {
-    /// <summary>Each costs QEMU 2 MiB for a TiB of disk.</summary>
+    /// <summary>The number of checkpoints kept per disk. Each costs QEMU 2 MiB of memory per TiB of disk.</summary>
     public const int Kept = 8;
 
-    /// <summary>Gives the next top the bitmaps of the present one, those of other programs too.</summary>
+    /// <summary>
+    /// Returns the actions that copy the current top's intact bitmaps, including those of other programs, to the next top.
+    /// </summary>
     public static IEnumerable<QmpAction> Carry(OpenImage from, OpenImage to)
     {
         foreach (var bitmap in from.Bitmaps.Where(bitmap => bitmap.IsWhole && from.SizeBytes == to.SizeBytes))
@@ -32,7 +38,10 @@ static class Checkpoints
         }
     }
 
-    /// <summary>A snapshot by libvirt gives the new top empty bitmaps of the same names. Done after it, and before other work in case it was interrupted.</summary>
+    /// <summary>
+    /// Merges the parent's bitmaps into the empty ones that a libvirt snapshot creates in the new top. Runs after each snapshot, and at the
+    /// start of later tasks in case that was interrupted.
+    /// </summary>
     /// <param name="chain">The top first.</param>
     public static Task GatherAsync(GuestOrders orders, IReadOnlyList<OpenImage> chain) =>
         chain is [var top, var below, ..] && top.Node.StartsWith("libvirt-", StringComparison.Ordinal) && top.Bitmaps.Count > 0
@@ -42,16 +51,21 @@ static class Checkpoints
     public static QmpAction Merge(OpenImage from, string name, string node, string target) =>
         new("block-dirty-bitmap-merge", new { Node = node, Target = target, Bitmaps = new[] { new { from.Node, Name = name } } });
 
-    /// <summary>For the target of a job that is ready. From then on it records what the job copies, which is what the guest writes.</summary>
+    /// <summary>
+    /// Copies the bitmaps to the target of a job in the "ready" state. From then on, the job copies only the guest's new writes, which
+    /// those bitmaps record.
+    /// </summary>
     public static async Task HandOverAsync(GuestOrders orders, OpenImage from, OpenImage to)
     {
-        // Its own have recorded all of the copy.
+        // The target's own checkpoints have marked all copied data as dirty, so they are replaced.
         bool IsStale(DirtyBitmap there) => Checkpoint.Of(there) is not null || !there.IsWhole && from.Bitmaps.Any(bitmap => bitmap.Name == there.Name && bitmap.IsWhole);
         await RemoveAsync(orders, to, IsStale);
         await orders.TransactAsync(Carry(from, to with { Bitmaps = [.. to.Bitmaps.Where(there => !IsStale(there))] }));
     }
 
-    /// <summary>By a crash of QEMU, which resizes no image that has such a one.</summary>
+    /// <summary>
+    /// Whether a QEMU crash has left a checkpoint's bitmap inconsistent. QEMU refuses to resize an image that has such a bitmap.
+    /// </summary>
     public static bool IsBroken(DirtyBitmap bitmap) => !bitmap.IsWhole && Checkpoint.Of(bitmap) is not null;
 
     public static Task RemoveBrokenAsync(GuestOrders orders, OpenImage image) => RemoveAsync(orders, image, IsBroken);

@@ -3,17 +3,21 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>R46: measures a copy of a running guest's data before anything is changed, and refuses one that does not fit.</summary>
+/// <summary>
+/// R46: estimates the space for copying a running guest's data, and refuses a copy that does not fit before anything is changed.
+/// </summary>
 sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
 {
-    /// <summary>A volume is extended ahead of its writes, and a pull pauses ahead of the reserve.</summary>
+    /// <summary>
+    /// The extra space needed because a volume is extended ahead of its writes, and a pull pauses before it reaches the reserve.
+    /// </summary>
     static long SlackBytes(PoolSpace space) =>
         GrowthPolicy.Default.MinimumWatermarkBytes + CowSizes.RoundUp(ReserveWatch.LeadBytes, space.ExtentBytes);
 
     public async Task RequireCompactionAsync()
     {
         var space = await host.Volumes.SpaceAsync();
-        // Stricter than the pull that follows, whose estimate includes tables.
+        // Be stricter than the check for the subsequent pull, whose estimate includes the qcow2 tables.
         var extra = SlackBytes(space) + disk.Image.SizeBytes / 4096 + (1 << 20);
         await RequireAsync(space, disk.Top, extra, () => DataBytesAsync(disk.Top), "compacted");
     }
@@ -38,7 +42,7 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
             }
             catch (QmpCommandException)
             {
-                // The guest is out of space. Its older tables give an estimate, too.
+                // The guest is out of space. The tables that are already on disk suffice for an estimate.
             }
             try
             {

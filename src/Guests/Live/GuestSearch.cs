@@ -1,9 +1,9 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Finds the QEMU that a request means, and the one that a task has to settle with.</summary>
+/// <summary>Finds the QEMU that a request refers to, or that a task must be settled with.</summary>
 sealed class GuestSearch(LiveHost host)
 {
-    /// <summary>A watch connects again within 5 s.</summary>
+    /// <summary>Longer than the 5 s within which a watch reconnects.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(8), LookAgain = TimeSpan.FromMilliseconds(50);
 
     public async Task<LiveGuest> NamedAsync(string name)
@@ -35,13 +35,13 @@ sealed class GuestSearch(LiveHost host)
             }
             catch (Refusal) when (!Had(watch))
             {
-                // Another guest's trouble.
+                // Ignore errors from unrelated guests.
             }
         }
         return null;
     }
 
-    /// <returns>Null when it has ended.</returns>
+    /// <returns>Null if the task's guest has exited.</returns>
     public async Task<LiveGuest?> OfAsync(GuestTask task, IReadOnlyList<Guid> involved)
     {
         if (task.Note.Qmp.Length == 0)
@@ -70,8 +70,8 @@ sealed class GuestSearch(LiveHost host)
     static async Task<bool> HasAsync(LiveGuest guest, IReadOnlyList<Guid> volumes) =>
         volumes.Count > 0 && (await guest.GraphAsync()).Images.Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
 
-    /// <returns>Null when no QEMU is there.</returns>
-    /// <exception cref="Refusal">One is there and does not answer.</exception>
+    /// <returns>Null if no QEMU is running.</returns>
+    /// <exception cref="Refusal">QEMU is running but does not respond, or its QMP socket belongs to a manager.</exception>
     async Task<LiveGuest?> ReachAsync(WatchGuestRequest asked, GuestWatch watch)
     {
         if (asked.Borrowed)
@@ -90,7 +90,7 @@ sealed class GuestSearch(LiveHost host)
                     await orders.RunStatusAsync().WaitAsync(Patience, host.Clock);
                     return new LiveGuest(host, asked, watch, orders);
                 }
-                // Once: a QEMU that hangs takes only a few connections.
+                // Probe a QMP socket only once, because a hung QEMU's listen backlog holds only a few connections.
                 var mustProbe = !listens || LibvirtAddress.DomainOf(asked.Qmp) is not null;
                 listens = !mustProbe || await ListensAsync(asked.Qmp);
                 if (!listens)
@@ -100,7 +100,7 @@ sealed class GuestSearch(LiveHost host)
             }
             catch (Exception silent) when (silent is QmpSessionException or TimeoutException)
             {
-                // It may have ended this moment.
+                // QEMU may have just exited.
             }
         }
         throw Refusal.Unavailable(LibvirtAddress.DomainOf(asked.Qmp) is not null
@@ -116,7 +116,7 @@ sealed class GuestSearch(LiveHost host)
             // Its watch is removed when libvirt reports it stopped, and not while libvirt is down.
             return host.Guests.At(qmp).Watch is not null;
         }
-        // A QEMU that is killed closes its connections a moment before its socket.
+        // Wait briefly: a killed QEMU closes its connections a moment before its listening socket.
         await host.PauseAsync(LookAgain);
         try
         {

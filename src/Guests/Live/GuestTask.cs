@@ -1,6 +1,8 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>One piece of work on a running guest. One flow changes it; anybody may read it, and ask for its end.</summary>
+/// <summary>
+/// One operation on a running guest. Its flow updates it; any thread may read it, or request that it be cancelled or finished.
+/// </summary>
 sealed class GuestTask(TaskNote note, TaskNotes notes)
 {
     readonly TaskCompletionSource<TaskReply> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -15,27 +17,30 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     public ulong Operation { get; } = LiveMark.TryParseTask(note.Task, out _, out var operation) ? operation : throw new ArgumentException(
         "not a task id", nameof(note));
 
-    /// <summary>How everything is called that it adds to QEMU. A node of just this name shows that a QEMU is the one with which it began.</summary>
+    /// <summary>
+    /// The prefix of the nodes, jobs and exports that the task adds to QEMU. A dummy node with exactly this name identifies the QEMU
+    /// process on which the task began.
+    /// </summary>
     public string Name => $"spm-{Operation:x16}";
 
-    /// <summary>The images of the disks that it deactivates if their guest ends.</summary>
+    /// <summary>The image UUIDs of the disks that the task deactivates if their guest exits.</summary>
     public IReadOnlyList<Guid> Images { get; init; } = [];
 
     public GuestProgress Told { get; set; } = new(note.Guest);
 
     public double Progress { get; set => field = Math.Max(field, Math.Min(value, 1)); }
 
-    /// <summary>The first thing that went wrong.</summary>
+    /// <summary>The first error; later ones are ignored.</summary>
     public Refusal? Failure { get; set => field ??= value; }
 
     public bool IsCancelled => isCancelled;
 
     public bool GivesUp => isCancelled || Failure is not null;
 
-    /// <summary>Whoever reads a backup has all of it.</summary>
+    /// <summary>The client has reported that it has read the whole backup or, for an arriving move, the outcome is final.</summary>
     public bool IsFinished => isFinished;
 
-    /// <summary>When somebody last asked for it.</summary>
+    /// <summary>The timestamp at which a client last polled the task.</summary>
     public long AskedAt { get; set; }
 
     public Task<TaskReply> Ended => ended.Task;
@@ -46,14 +51,16 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
 
     public void Waits(string? why) => Told = Told with { Waits = why };
 
-    /// <exception cref="IOException">It is not noted, and must not be done.</exception>
+    /// <exception cref="IOException">The state was not saved; the caller must not perform the step.</exception>
     public void Keep(TaskNote next)
     {
         notes.Write(next);
         Note = next;
     }
 
-    /// <summary>Of what has happened: a full disk must not keep a task from ending.</summary>
+    /// <summary>
+    /// Records a step that has already happened. Write errors are ignored, so that a full disk cannot keep the task from finishing.
+    /// </summary>
     public void Remember(TaskNote next)
     {
         try

@@ -5,8 +5,8 @@ using OvirtSpm.VolumeOps.Hooks;
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>The tasks on the running guests of this node: one at a time for each guest.</summary>
-/// <param name="isHere">Does an address lead to this machine?</param>
-/// <param name="onEnded">Told of each task.</param>
+/// <param name="isHere">Whether an address refers to this machine.</param>
+/// <param name="onEnded">Called when a task has finished.</param>
 sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskReply> onEnded) : IGuestTasks
 {
     const int Kept = 256;
@@ -18,15 +18,15 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
 
     public MoveArrivals Arrivals { get; } = new(host);
 
-    /// <summary>What a former life left is known.</summary>
+    /// <summary>Whether the tasks that a node restart interrupted have been loaded.</summary>
     public bool IsReady { get; set; }
 
-    /// <summary>Somebody was refused because of a mark, for which perhaps no task is left.</summary>
+    /// <summary>Set when a request is blocked by a mark, so that recovery checks whether that mark still has a task.</summary>
     public bool HasMetMark { get; set; }
 
     public IReadOnlyList<GuestTask> Running => [.. All.Where(task => !task.Ended.IsCompleted)];
 
-    /// <summary>Grows with each task that ends.</summary>
+    /// <summary>The number of tasks that have finished.</summary>
     public long Ends => Interlocked.Read(ref ends);
 
     List<GuestTask> All
@@ -123,8 +123,10 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         }
     }
 
-    /// <summary>Goes on with what is open, unless a task does so already.</summary>
-    /// <param name="endsBefore">When it was seen to be open: a task that has ended since was perhaps this one.</param>
+    /// <summary>Resumes an interrupted task, unless it is already running.</summary>
+    /// <param name="endsBefore">
+    /// The value of <see cref="Ends"/> before the task was found to be open. If it has changed, this task may have finished since.
+    /// </param>
     public void Resume(TaskNote note, long endsBefore)
     {
         var task = new GuestTask(note, host.Notes);
@@ -169,7 +171,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
             };
             lock (tasks)
             {
-                // Also one that has come and gone meanwhile: the disks are not as they were seen.
+                // Also count tasks that have finished in the meantime, because they may have changed the disks that were just read.
                 RefuseBusy(guest.Name, tasks.Values.Except(ended));
                 tasks.Add(id, task);
             }

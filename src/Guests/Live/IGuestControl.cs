@@ -1,30 +1,32 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Who changes a guest's chains: this node over QMP, or the manager that made them.</summary>
+/// <summary>Changes a guest's chains, either directly over QMP or through the manager that created them.</summary>
 interface IGuestControl
 {
-    /// <summary>G2: its jobs stop in the state "pending" before they switch. Otherwise the guest is paused for the verdict.</summary>
+    /// <summary>
+    /// G2: whether jobs stop in the "pending" state before they switch. If not, the guest is paused while the commit decision is recorded.
+    /// </summary>
     bool WaitsForVerdict { get; }
 
-    /// <exception cref="Refusal">The guest has no agent, or that refused.</exception>
-    /// <exception cref="IOException">The agent failed; the guest may be frozen all the same.</exception>
+    /// <exception cref="Refusal">The guest has no agent, or the agent refused.</exception>
+    /// <exception cref="IOException">The agent failed; the guest may be frozen nevertheless.</exception>
     Task FreezeAsync(bool frozen);
 
     Task SetRunningAsync(bool runs);
 
-    /// <returns>What makes them the tops of their disks, at one moment.</returns>
+    /// <returns>An action that atomically makes the overlays the tops of their disks.</returns>
     Task<Func<Task>> PrepareOverlaysAsync(GuestTask task, IReadOnlyList<(LiveDisk Disk, DiskLayer Overlay)> overlays);
 
-    /// <summary>Begins to write the image at <paramref name="depth"/> into the one below it.</summary>
+    /// <summary>Starts committing the image at <paramref name="depth"/> into its parent.</summary>
     Task CommitAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond);
 
-    /// <summary>Begins to write into the image at <paramref name="depth"/> the one below it.</summary>
+    /// <summary>Starts pulling the parent's data into the image at <paramref name="depth"/>.</summary>
     Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond);
 
-    /// <param name="target">The top first. With volumes below it, only the top of the disk is copied.</param>
+    /// <param name="target">The target chain, top first. If it has more than one layer, only the disk's top is copied.</param>
     Task MirrorAsync(GuestTask task, LiveDisk disk, IReadOnlyList<DiskLayer> target, long bytesPerSecond);
 
-    /// <summary>Of a job that is ready.</summary>
+    /// <summary>Completes a job that is in the "ready" state.</summary>
     Task CompleteAsync(BlockJob job);
 
     Task CancelAsync(BlockJob job);

@@ -2,13 +2,13 @@ using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Port: the volumes of a pool one by one, as work on a running guest needs them.</summary>
+/// <summary>Port: access to the individual volumes of a pool, for operations on running guests.</summary>
 interface ILiveVolumes
 {
-    /// <summary>What a former life of this node had active is known again.</summary>
+    /// <summary>Whether the activations from before the node's restart have been restored.</summary>
     bool IsRestored { get; }
 
-    /// <summary>Guests open files, whose requests this node never sees.</summary>
+    /// <summary>Whether guests open volumes as files, so that their I/O bypasses this node.</summary>
     bool AreFiles { get; }
 
     /// <inheritdoc cref="LiveStep.Devices"/>
@@ -20,16 +20,16 @@ interface ILiveVolumes
     /// <summary>Opens an active volume for reading. It lacks what QEMU has not flushed.</summary>
     IImageFile OpenImage(Guid volume);
 
-    /// <summary>All of the pool, from the storage.</summary>
+    /// <summary>Reads all volumes of the pool from the storage.</summary>
     Task<IReadOnlyList<VolumeInfo>> ReadAsync();
 
-    /// <summary>The active volume that a socket, device or file is.</summary>
+    /// <summary>Returns the active volume behind a socket, device or file path.</summary>
     Guid? At(string path);
 
-    /// <summary>Those that are active by themselves, and not only below another one.</summary>
+    /// <summary>The volumes that were activated in their own right, and not just as the parent of another.</summary>
     Task<IReadOnlyList<Guid>> DisksAsync();
 
-    /// <summary>Activates a new volume alone, for writing.</summary>
+    /// <summary>Activates a new volume for writing, without its parents.</summary>
     /// <param name="route">The default is the route of its parent.</param>
     Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default);
 
@@ -49,10 +49,10 @@ interface ILiveVolumes
     /// <summary>Restores <see cref="StandByAsync"/> for a volume on a LUN after a restart of the node. Needs no host id.</summary>
     Task HoldWritesAsync(Guid volume);
 
-    /// <summary>Changes the use of one volume below a running guest.</summary>
+    /// <summary>Changes the access mode of a volume in a running guest's chain.</summary>
     Task TurnAsync(Guid volume, LayerUse use);
 
-    /// <summary>Deactivates one volume that a running guest has let go; what is below it stays.</summary>
+    /// <summary>Deactivates one volume that a running guest has closed. Its parents stay active.</summary>
     Task CloseAsync(Guid volume, Guid? formerChild = null);
 
     /// <summary>The other hosts that have a volume active, from the storage.</summary>

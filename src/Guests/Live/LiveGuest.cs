@@ -3,8 +3,8 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>One disk of a guest, as the pool and QEMU agree on it.</summary>
-/// <param name="Volumes">The top first, as the images of <paramref name="Chain"/>.</param>
+/// <summary>A guest's disk whose chain in QEMU matches the one in the pool.</summary>
+/// <param name="Volumes">The volumes, top first, in the same order as the images of <paramref name="Chain"/>.</param>
 sealed record LiveDisk(IReadOnlyList<VolumeInfo> Volumes, OpenChain Chain)
 {
     public VolumeInfo Top => Volumes[0];
@@ -29,7 +29,9 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Refusal.Conflict(
         $"guest '{Name}' is running a block stream job. Wait for it to complete.");
 
-    /// <summary>Whoever made QEMU's nodes has to change them: libvirt loses its way where others do.</summary>
+    /// <summary>
+    /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
+    /// </summary>
     public async Task<IGuestControl> ControlAsync() => (await NodesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
         ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!), host.Links)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
@@ -43,8 +45,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
 
     public OpenImage? ImageIn(OpenChain chain, Guid volume) => chain.Images.FirstOrDefault(image => VolumeOf(image) == volume);
 
-    /// <param name="named">Any volume of each; none for all that it writes in this pool.</param>
-    /// <exception cref="Refusal">QEMU has something else open than the pool says.</exception>
+    /// <param name="named">Any one volume of each wanted disk; empty for all writable disks of the guest in this pool.</param>
+    /// <exception cref="Refusal">The chains that QEMU has open do not match the pool's.</exception>
     public async Task<IReadOnlyList<LiveDisk>> DisksAsync(IReadOnlyList<VolumeInfo> named, IReadOnlyList<VolumeInfo> all)
     {
         var graph = await GraphAsync();
@@ -56,7 +58,9 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
                 + "Watch it from the node that activated its disks, and send the request there.");
     }
 
-    /// <summary>libvirt gives its QEMU access to the files and devices that it knows, and never to a socket.</summary>
+    /// <summary>
+    /// Gives a libvirt guest's QEMU access to a layer. libvirt does so only for files and devices that it knows, never for sockets.
+    /// </summary>
     /// <param name="isKnown">libvirt will open the layer itself.</param>
     public DiskLayer Admit(DiskLayer layer, bool isKnown = true)
     {
@@ -80,8 +84,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         }
     }
 
-    /// <summary>Closes in QEMU what no device uses any more.</summary>
-    /// <exception cref="Refusal">QEMU still has it open.</exception>
+    /// <summary>Deletes the selected block nodes that no device uses.</summary>
+    /// <exception cref="Refusal">QEMU still has one of them open.</exception>
     public async Task DropAsync(Func<OpenImage, bool> which)
     {
         async Task<List<OpenImage>> UnusedAsync()
@@ -89,7 +93,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             var graph = await GraphAsync();
             return [.. graph.Images.Where(which).ExceptBy(graph.Chains.SelectMany(chain => chain.Images).Select(image => image.Node), image => image.Node)];
         }
-        // libvirt closes its own.
+        // libvirt deletes its own nodes.
         foreach (var image in (await UnusedAsync()).Where(image => !image.Node.StartsWith("libvirt-", StringComparison.Ordinal)))
         {
             await orders.TryAsync("blockdev-del", new { NodeName = image.Node });
@@ -103,7 +107,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
 
     public Task DropAsync(Guid volume) => DropAsync(image => VolumeOf(image) == volume);
 
-    /// <remarks>By a question that QEMU survives in every state of a stream job.</remarks>
+    /// <remarks>Uses query-blockstats, which QEMU survives in every state of a stream job.</remarks>
     async Task<IEnumerable<string>> NodesAsync() =>
         (await orders.RunAsync("query-blockstats", new { QueryNodes = true })).EnumerateArray().Select(node => node.TryGetProperty("node-name", out var name) ? $"{name}" : "");
 

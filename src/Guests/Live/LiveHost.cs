@@ -5,10 +5,10 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>The node, as work on its guests sees it.</summary>
-/// <param name="Node">Its answers, with hooks.</param>
+/// <summary>The parts of the node that operations on running guests depend on.</summary>
+/// <param name="Node">The node's own service; requests to it run the hooks.</param>
 /// <param name="PeerAt">The node of another host, by its URL.</param>
-/// <param name="Connect">To a Unix socket.</param>
+/// <param name="Connect">Creates a QMP transport for a Unix socket path.</param>
 sealed record LiveHost(
     Membership Membership, ILiveVolumes Volumes, Func<IReadOnlyList<ActiveVolumeReply>> Active, GuestService Guests, Func<INodeService> Node, Func<LeaderRoute> Leader,
     Func<string, IPeerNode> PeerAt, Func<string, IQmpTransport> Connect, TaskNotes Notes, TimeProvider Clock, ILogger Log)
@@ -31,14 +31,14 @@ sealed record LiveHost(
     /// <summary>The active volume that QEMU reaches by a path.</summary>
     public Guid? VolumeAt(string path) => Volumes.At(Links.Resolve(path));
 
-    /// <summary>The node ends. Its tasks stop where they are, and its next life goes on.</summary>
+    /// <summary>Cancelled when the node stops. Tasks are then interrupted, and resumed after its restart.</summary>
     public CancellationToken Ending { get; set; }
 
     public ActiveVolumeReply? Find(Guid volume) => Active().FirstOrDefault(active => active.Volume == $"{volume}");
 
     public Task PauseAsync(TimeSpan time) => Task.Delay(time, Clock, Ending);
 
-    /// <summary>The caller does not dispose of it.</summary>
+    /// <summary>Returns the current SPM's pool. The caller must not dispose of it.</summary>
     public IStoragePool Spm() => Leader() switch
     {
         LeaderRoute.Here here => here.Pool,
@@ -46,7 +46,9 @@ sealed record LiveHost(
         var nobody => throw Refusal.NotLeader(((LeaderRoute.Nobody)nobody).Why),
     };
 
-    /// <summary>Until an SPM has answered.</summary>
+    /// <summary>
+    /// Sends a step to the SPM. Except for the End step, it retries across failovers until an SPM replies or the task is cancelled.
+    /// </summary>
     public async Task AskSpmAsync(GuestTask task, LiveStep step)
     {
         DiagnosticLog.Tasks.Debug($"requesting step {step.GetType().Name} from the SPM");
@@ -69,7 +71,7 @@ sealed record LiveHost(
 
     public Task<bool> IsDecidedAsync(GuestTask task) => verdicts.HasAsync(Id, task.Operation);
 
-    /// <summary>G2: writes the verdict, or takes it back.</summary>
+    /// <summary>G2: records or retracts the commit decision.</summary>
     public Task DecideAsync(GuestTask task, bool isDecided)
     {
         Ending.ThrowIfCancellationRequested();
@@ -77,7 +79,10 @@ sealed record LiveHost(
         return verdicts.ChangeAsync(Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
     }
 
-    /// <summary>Says that this life knows marks, and forgets the verdicts that the SPM acted on while this host was away.</summary>
+    /// <summary>
+    /// Announces that this generation of the host supports marks, and drops the commit decisions that the SPM acted on while the host was
+    /// down.
+    /// </summary>
     public async Task AnnounceAsync(ulong generation, Func<ulong, bool> isRunning)
     {
         var all = await Volumes.ReadAsync();
@@ -86,14 +91,14 @@ sealed record LiveHost(
         await verdicts.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)), mayBeLost: isSure && open.Count == 0);
     }
 
-    /// <summary>An older node would give a marked volume to a guest.</summary>
+    /// <summary>Fails if a live host has not announced support for marks, because it could activate a marked volume.</summary>
     public async Task RefuseOlderHostsAsync()
     {
         foreach (var host in (await Node().HostsAsync()).Where(host => host is { State: "live", Url.Length: > 0 } && host.HostId != Id))
         {
             for (var looks = 0; !await verdicts.IsWrittenAsync(host.HostId, host.Generation); looks++)
             {
-                // One that has just joined writes it in a moment.
+                // A host that has just joined announces its support shortly.
                 await PauseAsync(AskAgainAfter);
                 if (looks == 10)
                 {
@@ -104,8 +109,8 @@ sealed record LiveHost(
         }
     }
 
-    /// <summary>G3: QEMU waits for all writes of a disk before it switches, and answers nobody meanwhile.</summary>
-    /// <returns>Null when it may be told to.</returns>
+    /// <summary>G3: QEMU drains a disk's writes before it switches chains, and is unresponsive until they complete.</summary>
+    /// <returns>Why a switch could block now; null if it is safe.</returns>
     public string? WhyNoSwitch(IEnumerable<Guid> disks) =>
         !Membership.IsValid ? "this node does not hold its host id."
         : Leader() is LeaderRoute.Nobody nobody ? nobody.Why
@@ -122,7 +127,7 @@ sealed record LiveHost(
         }
     }
 
-    /// <exception cref="Refusal">It does not come within a usual extend's time.</exception>
+    /// <exception cref="Refusal">Switching did not become safe within about 2 s, which is enough for a normal extend.</exception>
     public async Task AwaitCalmAsync(IReadOnlyList<Guid> disks, bool isFrozen = false)
     {
         await (isFrozen ? Task.CompletedTask : AwaitSpmAsync());

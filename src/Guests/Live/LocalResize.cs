@@ -1,6 +1,6 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>On a host's own disk a volume is resized below its guest; QEMU has to be told.</summary>
+/// <summary>Notifies QEMU after a running guest's volume on local storage has been resized.</summary>
 static class LocalResize
 {
     public static async Task TellAsync(GuestService guests, Guid volume, string path, long sizeBytes)

@@ -1,10 +1,10 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>G4, at the host that a guest leaves.</summary>
-/// <param name="refuseBusy">Of a guest, by its name.</param>
+/// <summary>G4: the source host's part of a migration.</summary>
+/// <param name="refuseBusy">Throws if the named guest has a running task.</param>
 sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
 {
-    /// <summary>The guest stands meanwhile.</summary>
+    /// <summary>Short, because the guest is paused during this wait.</summary>
     static readonly TimeSpan QuitPatience = TimeSpan.FromSeconds(2);
 
     readonly GuestSearch search = new(host);
@@ -65,13 +65,13 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         }
         if (guest is not null && asked.Quit)
         {
-            // First: a QEMU that ends flushes its disks, and would wait for their sockets to come back. It answers after that.
+            // Quit before deactivating: QEMU flushes its disks before it replies, and would wait for closed sockets to reappear.
             await Task.WhenAny(guest.Orders.RunAsync("quit"), host.PauseAsync(QuitPatience));
         }
         foreach (var disk in disks)
         {
             DiagnosticLog.Migration.Debug($"releasing volume {disk} to the destination");
-            // NBD has no locks: only this keeps a guest that is continued here from writing.
+            // NBD has no locks, so only deactivation keeps a guest that is resumed here from writing.
             await host.Node().DeactivateAsync($"{disk}", force: guest is not null);
         }
         if (guest is not null && asked.Quit)
@@ -83,7 +83,9 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
     Refusal Unwatched => Refusal.Conflict($"host '{host.Membership.Identity.Name}' watches no guest that has these disks. If the guest is "
         + "running, run 'spm guest watch' there. If it has exited, stop the new QEMU and deactivate the disks on both hosts.");
 
-    /// <summary>The other QEMU knows of the end a moment earlier.</summary>
+    /// <summary>
+    /// Returns the run state after "finish-migrate" has passed. The destination sees the migration complete slightly before the source.
+    /// </summary>
     async Task<string> StatusAsync(LiveGuest guest)
     {
         for (var looks = 0; ; looks++)

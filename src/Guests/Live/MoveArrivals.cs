@@ -3,10 +3,16 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>The targets of moves from other pools. The other node talks to QEMU; this one serves the volume and writes this pool's verdict.</summary>
+/// <summary>
+/// The target side of live moves from other pools. The source node controls QEMU; this node serves the volume and records this pool's
+/// commit decision.
+/// </summary>
 sealed class MoveArrivals(LiveHost host)
 {
-    /// <summary>Without a word from the other node, a target that no program has open is ended by its verdict.</summary>
+    /// <summary>
+    /// If the source node has not concluded the move after this time and no program has the target open, the commit decision determines the
+    /// outcome.
+    /// </summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     readonly SemaphoreSlim alone = new(1);
@@ -14,7 +20,7 @@ sealed class MoveArrivals(LiveHost host)
 
     public bool Has(ulong operation) => open.Values.Any(task => task.Operation == operation);
 
-    /// <summary>Also for a mark that a former life left.</summary>
+    /// <summary>Returns the task for an arrival, creating it if necessary, as for a mark found after a restart.</summary>
     public GuestTask Adopt(string id, Guid volume) =>
         open.GetOrAdd(id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes) { AskedAt = host.Clock.GetTimestamp() });
 
@@ -51,7 +57,7 @@ sealed class MoveArrivals(LiveHost host)
         }
     }
 
-    /// <summary>Every second or so.</summary>
+    /// <summary>Concludes finished and abandoned arrivals. Called about once a second.</summary>
     public async Task TendAsync()
     {
         foreach (var task in open.Values.Where(task => task.IsFinished || host.Clock.GetElapsedTime(task.AskedAt) > Patience))
@@ -90,7 +96,7 @@ sealed class MoveArrivals(LiveHost host)
         await AloneAsync(async () =>
         {
             var all = await host.Volumes.ReadAsync();
-            // Without the mark it is somebody's disk.
+            // Roll back only a marked volume: without the mark, it is an ordinary disk that may be in use.
             if (all.FirstOrDefault(volume => volume.Mark is { Kind: LiveKind.Arrival } mark && mark.Task == task.Id) is { } top
                 && !(mayStay && await host.IsDecidedAsync(task)))
             {

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Changes the chains of a guest that has no manager which knows them.</summary>
+/// <summary>Changes a guest's backing chains directly over QMP, for guests whose chains no manager tracks.</summary>
 sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
 {
     public bool WaitsForVerdict => true;
@@ -14,7 +14,7 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
         var isSent = false;
         try
         {
-            // An agent that starts later would find the order to freeze in its channel.
+            // Ping first: an agent that starts later would find the freeze command queued in its channel.
             if (frozen)
             {
                 await agent.RunAsync("guest-ping");
@@ -37,7 +37,7 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
         {
             var node = $"{task.Name}-{number}";
             await orders.RunAsync("blockdev-add", QemuDisk.Node(overlay, node, backing: null));
-            // The snapshot first: from there to the end of the transaction the guest's writes wait.
+            // The snapshot comes first, because it blocks the guest's writes until the end of the transaction.
             actions.Add(new("blockdev-snapshot", new { disk.Image.Node, Overlay = node }));
             actions.AddRange(Checkpoints.Carry(disk.Image, disk.Image with { Node = node, SizeBytes = Math.Max(CowSizes.RoundCapacity(disk.Image.SizeBytes), disk.Top.Slot!.CapacityBytes), KeepsBitmaps = true, Bitmaps = [] }));
         }
@@ -52,7 +52,7 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
         Speed = bytesPerSecond, OnError = "stop", AutoFinalize = false, AutoDismiss = false,
     });
 
-    /// <remarks>The upper image is right at every moment, so the job ends by itself.</remarks>
+    /// <remarks>The upper image is valid throughout, so the job may finalize automatically.</remarks>
     public Task PullAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond) => orders.RunAsync("block-stream", new
     {
         JobId = task.Name, Device = disk.Chain.Images[depth].Node, BaseNode = disk.Chain.Images.ElementAtOrDefault(depth + 2)?.Node,

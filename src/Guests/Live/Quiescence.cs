@@ -1,6 +1,6 @@
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Freezes a guest's file systems for one moment, and thaws them whatever happens.</summary>
+/// <summary>Freezes a guest's file systems around a point-in-time operation, and thaws them even if it fails.</summary>
 static class Quiescence
 {
     const int MostThaws = 30;
@@ -8,7 +8,7 @@ static class Quiescence
     public static string Checked(string? wish) => (wish ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
         : throw Refusal.Invalid("quiesce must be 'off', 'try' or 'must'.");
 
-    /// <param name="last">Done while the guest is frozen, just before the moment.</param>
+    /// <param name="last">Runs after the freeze, immediately before <paramref name="moment"/>.</param>
     public static async Task RunAsync(LiveHost host, GuestTask task, IGuestControl control, string wish, Func<Task> moment, Func<Task>? last = null)
     {
         try
@@ -27,7 +27,9 @@ static class Quiescence
         }
     }
 
-    /// <summary>For as long as the guest is paused, and for a while once it runs.</summary>
+    /// <summary>
+    /// Retries the thaw every second: indefinitely while the guest is paused, and <see cref="MostThaws"/> times while it runs.
+    /// </summary>
     public static async Task ThawAsync(LiveHost host, GuestTask task, LiveGuest guest)
     {
         for (var attempts = 0; task.Note.MustThaw && await TryThawAsync(task, await guest.ControlAsync()) is { } why; await host.PauseAsync(TimeSpan.FromSeconds(1)))
@@ -43,7 +45,7 @@ static class Quiescence
         }
     }
 
-    /// <returns>Why the guest may still be frozen.</returns>
+    /// <returns>Why the guest may still be frozen; null if it is thawed.</returns>
     public static async Task<string?> TryThawAsync(GuestTask task, IGuestControl control)
     {
         try

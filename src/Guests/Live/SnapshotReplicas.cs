@@ -6,7 +6,7 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
 {
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <exception cref="Refusal">With <see cref="RefusalCode.Conflict"/> if the disk can move only without them.</exception>
+    /// <exception cref="Refusal">With <see cref="RefusalCode.Conflict"/> if the disk can move only without its snapshots.</exception>
     public async Task CopyAsync(LiveDisk disk)
     {
         var all = await host.Volumes.ReadAsync();
@@ -42,7 +42,7 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
         }
     }
 
-    /// <summary>Deletes the copies on which no disk has arrived.</summary>
+    /// <summary>Stops the copy task, and deletes the snapshot copies that are still in the state "arriving".</summary>
     public async Task DiscardAsync()
     {
         if (task.Note.Peer is not { Copy: { } copy, Snapshots: { } snapshots })

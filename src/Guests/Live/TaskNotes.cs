@@ -3,28 +3,34 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>What the next life of this node has to know of a task, beside marks, verdicts and what QEMU tells. Written before the deed.</summary>
-/// <param name="Disks">The volumes that it began with; of a merge the upper one.</param>
+/// <summary>
+/// The state that a restarted node needs to resume a task, in addition to the marks, the commit decision and QEMU's own state. A step that
+/// would have to be undone is recorded before it is performed.
+/// </summary>
+/// <param name="Disks">The volumes that the task started with; for a merge, the upper volume.</param>
 sealed record TaskNote(string Task, string Kind, string Guest, string Qmp, IReadOnlyList<Guid> Disks)
 {
-    /// <summary>How the id of its block job begins.</summary>
+    /// <summary>The prefix of the id of the task's block job.</summary>
     public string? Job { get; init; }
 
     public bool MustThaw { get; init; }
 
-    /// <summary>This task keeps a guest paused that ran.</summary>
+    /// <summary>The task has paused a running guest, and must resume it.</summary>
     public bool MustContinue { get; init; }
 
-    /// <summary>Of a backup: QEMU's NBD server. Of a merge: the job. Of a move: the other pool's verdict. Of a migration: that.</summary>
+    /// <summary>
+    /// Set before a backup starts QEMU's NBD server, before a migration starts, before a move records the other pool's commit decision, and
+    /// after a merge has started its job.
+    /// </summary>
     public bool HasStarted { get; init; }
 
-    /// <summary>Of a migration: another program runs it.</summary>
+    /// <summary>The migration is run by another program.</summary>
     public bool IsForeign { get; init; }
 
     /// <summary>The other pool of a move.</summary>
     public MovePeer? Peer { get; init; }
 
-    /// <summary>The volume that it answers with.</summary>
+    /// <summary>The volume that the task returns.</summary>
     public Guid? Result { get; init; }
 
     public LiveEnding Ending { get; init; } = LiveEnding.Settled;
@@ -32,14 +38,16 @@ sealed record TaskNote(string Task, string Kind, string Guest, string Qmp, IRead
     public bool IsDone { get; init; }
 }
 
-/// <param name="Task">There.</param>
-/// <param name="Path">Of the target.</param>
-/// <param name="Copy">The task that copies the snapshots there.</param>
-/// <param name="Snapshots">Their UUIDs, from the top down.</param>
+/// <param name="Task">The task's id on the destination node.</param>
+/// <param name="Path">The path of the target volume.</param>
+/// <param name="Copy">The id of the task that copies the snapshots to the destination.</param>
+/// <param name="Snapshots">The UUIDs of those snapshots, from the top down.</param>
 sealed record MovePeer(
     string Url, string Task, string? Path = null, string? Copy = null, IReadOnlyList<Guid>? Snapshots = null, bool IsFile = false);
 
-/// <summary>One file for each task, beside the list of watched guests. They need to last only as long as the guests do.</summary>
+/// <summary>
+/// Stores one file per task, next to the list of watched guests. The files are not synced, because they need not outlive the guests.
+/// </summary>
 sealed class TaskNotes(string directory, ILogger log)
 {
     public IReadOnlyList<TaskNote> ReadAll() => [.. Directory.GetFiles(directory, "task-*.json").Select(Read).OfType<TaskNote>()];

@@ -4,15 +4,17 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Finds work on guests that was interrupted: in the notes of a former life, in marks that name this host, in half merged snapshots.</summary>
-/// <param name="hasGuests">The guests of a former life are watched again.</param>
+/// <summary>
+/// Resumes interrupted guest operations, which it finds in saved task notes, in marks that name this host, and in half-merged snapshots.
+/// </summary>
+/// <param name="hasGuests">Whether the node has resumed watching the guests that it had before its restart.</param>
 sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
 {
     const int MostAttempts = 5;
 
     static readonly TimeSpan Often = TimeSpan.FromMilliseconds(100), Seldom = TimeSpan.FromSeconds(1);
 
-    /// <summary>The SPM ends within 9 s what nobody uses.</summary>
+    /// <summary>Longer than the 9 s within which the SPM concludes an operation whose volumes no host has active.</summary>
     static readonly TimeSpan ActivationPatience = TimeSpan.FromSeconds(15);
 
     readonly Dictionary<Guid, long> checkedSizes = [];
@@ -42,7 +44,9 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         }
     }
 
-    /// <summary>Whoever starts a guest again right after it died waits for the end of its task, instead of being refused.</summary>
+    /// <summary>
+    /// Retries an activation that a live operation blocks, so that a guest that died during a task can be restarted immediately.
+    /// </summary>
     public async Task<ActivateVolumeReply> ActivateAsync(string reference, Func<Task<ActivateVolumeReply>> activate)
     {
         // The wait starts at the first refusal: before it, the task's host may have had to be fenced.
@@ -61,7 +65,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         }
     }
 
-    /// <summary>The marks of a task may still be on their way.</summary>
+    /// <summary>Refuses a volume that belongs to a running task, whose marks may not have been written yet.</summary>
     async Task RefuseInWorkAsync(string reference)
     {
         if (tasks.Running is { Count: > 0 } running && VolumeReference.Resolve(reference, await host.Volumes.ReadAsync()) is VolumeResolution.Found { Volume: { Slot: { } slot } volume }
@@ -89,7 +93,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         }
         await tasks.Arrivals.TendAsync();
 
-        // The storage is read only when something has happened.
+        // Read the storage only if a task has ended, the watched disks have changed, or a request was blocked by a mark.
         var disks = host.Guests.Watches().Select(one => one.Watch.State).Where(state => state.Connected)
             .SelectMany(state => state.Disks.Where(disk => disk.Phase != DiskPhase.Lost).Select(disk => (disk.Volume.Volume, state.Sessions))).ToList();
         var now = (tasks.Ends, string.Concat(disks));
@@ -171,7 +175,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
                 }
                 catch (Refusal busy) when (busy.Reason == LiveMarks.Busy)
                 {
-                    // The end of that task brings us here again.
+                    // The merge is retried when the blocking task ends.
                     tasks.HasMetMark = false;
                 }
                 catch (Refusal refused) when (refused.Code != RefusalCode.Unavailable)
@@ -182,7 +186,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         }
     }
 
-    /// <summary>It would be refused again, and again after that.</summary>
+    /// <summary>Limits the attempts, so that a merge that always fails is not restarted forever.</summary>
     bool WasRefused(VolumeInfo lower) =>
         tasks.List().Count(task => task is { Kind: "merge", State: "failed" } && task.Volume == $"{lower.Tags.PartOf}") >= MostAttempts;
 }

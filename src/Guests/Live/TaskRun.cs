@@ -2,7 +2,9 @@ using OvirtSpm.Guests.Live.Flows;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>The life of one task: it starts, then settles until nothing of it is open. After a restart of the node it only settles.</summary>
+/// <summary>
+/// Runs one task: starts its flow, then settles it, retrying until it is completed or rolled back. A restarted node only settles.
+/// </summary>
 sealed class TaskRun(LiveHost host, GuestTask task)
 {
     static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(1);
@@ -37,7 +39,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         return await SettleAsync();
     }
 
-    /// <exception cref="Refusal">It was taken back.</exception>
+    /// <exception cref="Refusal">The task failed or was interrupted.</exception>
     public async Task<VolumeReply> SettleAsync()
     {
         for (var pause = FirstPause; ; pause = pause < LongestPause ? 2 * pause : pause)
@@ -51,7 +53,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             {
                 Defects.Note(later, "settling a guest task");
                 DiagnosticLog.Tasks.Debug($"not settled yet: {later.Message}");
-                // The first failures are those of a QEMU that ends.
+                // The first two failures are not reported: they are expected while a QEMU is exiting.
                 if (pause > 2 * FirstPause && (later is Refusal ? later.Message : $"{later.Message.TrimEnd('.')}.") is var why
                     && why != task.Told.Waits)
                 {
@@ -70,7 +72,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
                 $"the {task.Noun} was interrupted because the guest or its node stopped, and is rolled back.");
     }
 
-    /// <summary>What became of work whose QEMU is gone: the error itself says only that the connection closed.</summary>
+    /// <summary>Describes the outcome of a task whose QEMU has exited; the error itself reports only a closed connection.</summary>
     string? Outcome() => !hasLostGuest ? null : task.Note.Kind switch
     {
         "snapshot" => "The guest has exited. No snapshot was created, and the disk is intact.",
@@ -123,7 +125,9 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         host.Notes.Remove(task.Id);
     }
 
-    /// <summary>The disks of a guest that has ended: their chains change, so the next guest needs new options anyway.</summary>
+    /// <summary>
+    /// Deactivates the disks of a guest that has exited. Their chains are changing, so the next guest needs new QEMU options anyway.
+    /// </summary>
     async Task DeactivateAsync(List<VolumeInfo> involved, IReadOnlyList<VolumeInfo> all)
     {
         var active = involved.SelectMany(volume => SnapshotList.Above(volume, all).Prepend(volume).Reverse()).DistinctBy(volume => volume.Uuid).Where(volume => host.Find(volume.Uuid) is not null).ToList();

@@ -4,7 +4,7 @@ using OvirtSpm.Guests.Libvirt;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>Has libvirt change the chains of its guest, so that the domain's XML follows.</summary>
+/// <summary>Changes a guest's backing chains through libvirt, so that the domain's XML stays current.</summary>
 /// <remarks>Source: libvirt 9.0. It calls an image's node <c>libvirt-INDEX-format</c>, and a job <c>KIND-TARGET-NODE</c>.</remarks>
 sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
 {
@@ -32,7 +32,7 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
     {
         var devices = await DevicesAsync();
         RefuseUnsorted([.. devices.Elements("disk")]);
-        // By its link: a migration takes the path to another host.
+        // Refer to the overlay by its permanent link, because a migration reuses the path on another host.
         var wanted = overlays.ToDictionary(
             one => TargetOf(devices, one.Disk),
             one => LibvirtDisk.Target(links.Contains(one.Disk.Image.Path) ? links.Expose(one.Overlay) : one.Overlay));
@@ -118,7 +118,7 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
         ?? throw Refusal.Conflict($"libvirt does not know volume {disk.Top.Name} as a disk of this guest. "
             + "Attach it as printed by 'spm volume activate --print libvirt'.");
 
-    /// <returns>What libvirt calls the disk.</returns>
+    /// <returns>The disk's target name in libvirt, such as vda.</returns>
     async Task<string> NoteJobAsync(GuestTask task, string kind, LiveDisk disk)
     {
         var target = TargetOf(await DevicesAsync(), disk);

@@ -3,10 +3,10 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 
-/// <summary>What is refused before a task begins.</summary>
+/// <summary>Validates a request before its task starts.</summary>
 sealed class WorkCheck(LiveHost host)
 {
-    /// <returns>The disks that a request names; of a merge the upper volume.</returns>
+    /// <returns>The disks that the request names; for a merge, the upper volume.</returns>
     public static List<VolumeInfo> Named(GuestWork asked, IReadOnlyList<VolumeInfo> all)
     {
         var named = (asked.Disks ?? []).Select(disk => VolumeLookup.Find(disk ?? "", all)).ToList();

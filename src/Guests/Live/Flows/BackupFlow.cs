@@ -1,6 +1,9 @@
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>Offers one moment of a guest's disks on QEMU's NBD server. Before the guest overwrites a block, QEMU copies it to a scratch volume.</summary>
+/// <summary>
+/// Exports a point-in-time view of a guest's disks on QEMU's NBD server. Before the guest overwrites a block, QEMU copies it to a scratch
+/// volume.
+/// </summary>
 sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
     const string Changed = "changed";
@@ -45,7 +48,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
     {
-        // The exports first: without its job, an export shows what the guest writes.
+        // Remove the exports first: without its job, an export would expose the guest's new writes.
         await RemoveAllAsync(async () => (await guest.GraphAsync()).Exports, id => guest.Orders.TryAsync("block-export-del", new { Id = id, Mode = "hard" }));
         await RemoveAllAsync(async () => (await guest.Orders.JobsAsync()).Select(job => job.Id), id => guest.Orders.TryAsync("job-cancel", new { Id = id }));
         var graph = await guest.GraphAsync();
@@ -81,7 +84,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     static IEnumerable<QmpAction> Actions(LiveDisk disk, string scratch, Checkpoint checkpoint, Checkpoint? since)
     {
-        // The job first: from there to the end of the transaction the guest's writes wait.
+        // Start the job first: that holds the guest's writes until the end of the transaction.
         yield return new("blockdev-backup", new { JobId = scratch, Device = disk.Image.Node, Target = scratch, Sync = "none" });
         yield return new("block-dirty-bitmap-add", new { disk.Image.Node, Name = checkpoint.Bitmap, Persistent = disk.Image.KeepsBitmaps });
         if (since is null)
@@ -92,13 +95,13 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         yield return Checkpoints.Merge(disk.Image, since.Bitmap, scratch, Changed);
     }
 
-    /// <returns>Its socket, where QEMU is known to be allowed one.</returns>
+    /// <returns>The server's socket, in a directory where QEMU is known to be able to create one.</returns>
     async Task<string> StartServerAsync(LiveGuest guest)
     {
         var socket = (guest.LibvirtDomain is { } domain ? $"/var/lib/libvirt/qemu/{domain}.spm" : guest.Asked.Qmp) + ".nbd";
         if (new FileInfo(socket) is { Exists: true, Length: > 0 })
         {
-            // QEMU would remove it. A socket that a killed QEMU left has no length.
+            // QEMU would delete the file. A stale socket from a killed QEMU has length 0, and may be replaced.
             throw Refusal.Conflict($"{socket} is a file, and the backup's socket would replace it. Move it elsewhere.");
         }
         Work.Keep(Work.Note with { HasStarted = true });
@@ -119,7 +122,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         for (var ran = Work.AskedAt = Host.Clock.GetTimestamp(); !Work.IsCancelled; await Host.PauseAsync(LookInterval))
         {
-            // Before the look: what was read until then is the moment only if the jobs still run afterwards.
+            // Read the flag before querying the jobs: the client's data is consistent only if the jobs are still running afterwards.
             var isRead = Work.IsFinished;
             if ((await guest.Orders.JobsAsync()).Count(job => IsOurs(job.Id)) < jobs)
             {
@@ -144,7 +147,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <summary>R46: the job cannot pause, because the guest's writes depend on it.</summary>
+    /// <summary>R46: aborts the backup at the reserve. The job cannot be paused instead, because the guest's writes depend on it.</summary>
     async Task RequireRoomAsync(string what)
     {
         if (await Reserve.ShortageAsync() is { } shortage)
@@ -153,7 +156,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <summary>QEMU removes exports and jobs a moment after it was told to.</summary>
+    /// <summary>Repeats until none is left, because QEMU removes exports and jobs asynchronously.</summary>
     async Task RemoveAllAsync(Func<Task<IEnumerable<string>>> list, Func<string, Task> remove)
     {
         while ((await list()).Where(IsOurs).ToList() is { Count: > 0 } left)

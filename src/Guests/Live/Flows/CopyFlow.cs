@@ -1,9 +1,10 @@
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>Work in which a block job copies a disk, and the guest then goes on with the copy.</summary>
+/// <summary>The base of flows in which a block job copies a disk and the guest then switches to the copy.</summary>
 /// <remarks>
-/// G2: source and target are equal only while the guest's writes wait. That is so in the job's state "pending", and not in "ready".
-/// libvirt's jobs pass that state at once, so its guests are paused until the job has nothing left, the verdict is written, and it has switched.
+/// G2: source and target are identical only while the guest's writes are held, which is true in the job state "pending" but not in "ready".
+/// libvirt's jobs do not stop in "pending", so a libvirt guest is paused until the job has caught up, the commit decision is recorded, and
+/// QEMU has switched.
 /// </remarks>
 abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
@@ -15,16 +16,16 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     protected abstract bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked);
 
-    /// <summary>The target is whole and flushed.</summary>
+    /// <summary>Records the commit decision. The target must be complete and flushed.</summary>
     protected virtual Task DecideAsync() => Host.DecideAsync(Work, true);
 
-    /// <summary>For a target that no watch makes grow.</summary>
+    /// <summary>Extends a target that no guest watch extends.</summary>
     protected virtual Task MakeRoomAsync() => Task.CompletedTask;
 
     /// <summary>R46. Null if the SPM stops the job by refusing to extend its target.</summary>
     protected abstract ReserveWatch? WatchReserve(VolumeInfo marked);
 
-    /// <summary>Until the task's job is gone.</summary>
+    /// <summary>Drives the task's block job until it is gone from QEMU.</summary>
     protected async Task FollowAsync(LiveGuest guest, VolumeInfo marked)
     {
         var control = await guest.ControlAsync();
@@ -40,7 +41,9 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <summary>The job is gone: the verdict follows what the guest uses.</summary>
+    /// <summary>
+    /// After the job is gone, makes the commit decision match the chain that the guest uses, and resumes the guest if this task paused it.
+    /// </summary>
     protected async Task AgreeAsync(LiveGuest guest, VolumeInfo marked, bool hasSwitched)
     {
         if (!hasSwitched)
@@ -69,7 +72,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         Work.Remember(Work.Note with { MustContinue = false });
     }
 
-    /// <returns>When to look again.</returns>
+    /// <returns>The delay before the next poll.</returns>
     async Task<TimeSpan> StepAsync(LiveGuest guest, IGuestControl control, BlockJob job, VolumeInfo marked)
     {
         switch (job.Status)
@@ -127,7 +130,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         var graph = await guest.GraphAsync();
         await Checkpoints.HandOverAsync(guest.Orders, graph.Images.First(image => guest.VolumeOf(image) == marked.Uuid), TargetOf(guest, graph, marked));
-        // The rest is copied while the guest waits.
+        // Lift the speed limit, because the guest waits while the rest is copied.
         await guest.Orders.TryAsync("block-job-set-speed", new { Device = job.Id, Speed = 0 });
         writesWaitSince = Host.Clock.GetTimestamp();
         if (!control.WaitsForVerdict)
@@ -151,8 +154,10 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         return Fast;
     }
 
-    /// <summary>Of a paused guest's job: it has nothing left, before and after a flush that waits for its writes.</summary>
-    /// <returns>False: it is not ready any more.</returns>
+    /// <summary>
+    /// With the guest paused, waits until the job has nothing left to copy, both before and after a flush that drains its writes.
+    /// </summary>
+    /// <returns>False if the job is no longer ready, the task is giving up, or the guest was resumed.</returns>
     async Task<bool> CatchUpAsync(LiveGuest guest, BlockJob job, OpenImage target)
     {
         for (var idle = 0; idle < 2; await Host.PauseAsync(Fast))
@@ -173,7 +178,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         return true;
     }
 
-    /// <returns>The verdict is written.</returns>
+    /// <returns>True if the target was flushed and the commit decision was recorded.</returns>
     async Task<bool> ConfirmAsync(LiveGuest guest, VolumeInfo marked)
     {
         try
@@ -193,7 +198,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         if (Work.GivesUp || !await ConfirmAsync(guest, marked))
         {
-            // A verdict whose write failed may be there all the same.
+            // Retract the commit decision: even a write that failed may have reached the storage.
             await Host.DecideAsync(Work, false);
             await control.CancelAsync(job);
             return;

@@ -1,10 +1,15 @@
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <param name="Marked">The task's volumes; none before the SPM has begun, and after it has ended.</param>
-/// <param name="All">Of the pool.</param>
+/// <param name="Marked">
+/// The volumes that carry the task's mark; empty before the SPM has written it and after the SPM has removed it.
+/// </param>
+/// <param name="All">All volumes of the pool.</param>
 sealed record PoolLook(IReadOnlyList<VolumeInfo> Marked, IReadOnlyList<VolumeInfo> All);
 
-/// <summary>One kind of work on a running guest. It starts once; it settles as often as it takes, in this life of the node or the next.</summary>
+/// <summary>
+/// One kind of live operation. It is started once; settling, which completes or rolls it back, is repeated until it succeeds, even across
+/// node restarts.
+/// </summary>
 abstract class LiveFlow(LiveHost host, GuestTask task)
 {
     protected LiveHost Host => host;
@@ -22,7 +27,7 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
         var later => throw Refusal.Unsupported($"this task was started by a newer version ({later})."),
     };
 
-    /// <returns>Null for a mark that no flow ends.</returns>
+    /// <returns>Null for a mark that no flow handles.</returns>
     public static string? KindOf(LiveKind mark) => mark switch
     {
         LiveKind.Overlay => "snapshot",
@@ -33,22 +38,27 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
         _ => null,
     };
 
-    /// <summary>May fail anywhere, and cleans up nothing.</summary>
+    /// <summary>Starts the operation. It may fail at any point, and leaves all cleanup to <see cref="SettleAsync"/>.</summary>
     public abstract Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks);
 
-    /// <summary>Before each settling: gives QEMU what it may be waiting for while it answers nobody.</summary>
+    /// <summary>Runs before each attempt to settle, and releases any I/O that may be keeping QEMU from responding.</summary>
     public virtual Task UnblockAsync() => Task.CompletedTask;
 
-    /// <summary>Makes QEMU, the verdict and this host's activations agree, judged only by what is there.</summary>
+    /// <summary>
+    /// Reconciles QEMU, the commit decision and this host's activations from their current state, wherever the task was interrupted.
+    /// </summary>
     public abstract Task SettleAsync(LiveGuest guest, PoolLook pool);
 
-    /// <summary>Instead, when the guest has ended and its marked disks are deactivated.</summary>
+    /// <summary>Runs instead of <see cref="SettleAsync"/> if the guest has exited, after its marked disks have been deactivated.</summary>
     public virtual Task AbandonAsync(PoolLook pool) => Task.CompletedTask;
 
-    /// <summary>After everything, of a task that is done.</summary>
+    /// <summary>Returns the result of a successful task, after it has settled.</summary>
     public virtual Task<VolumeReply> ResultAsync() => host.Node().AskAsync(new GetVolumeRequest($"{task.Note.Result ?? task.Note.Disks[0]}"));
 
-    /// <summary>G2: the guest's chain is the truth, as long as its QEMU is the one for which the verdict fell.</summary>
+    /// <summary>
+    /// G2: retracts the commit decision because the guest has not switched. That is valid only for the QEMU process that began the task; a
+    /// guest that was restarted on the old chain is paused instead.
+    /// </summary>
     protected async Task RetractAsync(LiveGuest guest)
     {
         if (!await host.IsDecidedAsync(task))
@@ -64,7 +74,7 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
         await host.DecideAsync(task, false);
     }
 
-    /// <summary>Its lease belongs to one volume, and would not follow the guest to the next.</summary>
+    /// <summary>Refuses exclusive volumes: the lease belongs to one volume, and would not follow the guest to its new top.</summary>
     protected void RefuseExclusive(IEnumerable<LiveDisk> disks)
     {
         if (disks.FirstOrDefault(disk => host.Find(disk.Top.Uuid) is { Exclusive: true }) is { } held)

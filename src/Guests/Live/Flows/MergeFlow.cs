@@ -1,6 +1,6 @@
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>Makes one volume of two: the upper is committed into the lower, or the lower is pulled into the upper.</summary>
+/// <summary>Merges two adjacent volumes: the upper is committed into the lower, or the lower is pulled into the upper.</summary>
 sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
 {
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
@@ -13,14 +13,14 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(Checkpoints.IsBroken);
         if (parentCannotGrow)
         {
-            // For a snapshot, and for a merge that has begun, the direction makes no difference to the user.
+            // Pull instead when deleting a snapshot or resuming a merge, where the direction makes no difference to the user.
             merge = merge.SnapshotName is not null || disk.Volumes[depth + 1].Tags.PartOf is not null
                 ? merge with { Pull = true }
                 : throw Refusal.Conflict(
                     $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in "
                     + "it. Use --pull, or merge while no guest is running.");
         }
-        // An interrupted commit waits for space instead, and the SPM refuses one into a template.
+        // Skip the estimate for a resumed commit, which waits for space instead, and for a commit into a template, which the SPM refuses.
         if (disk.Volumes.ElementAtOrDefault(depth + 1) is { } parent
             && (merge.Pull || parent is { Tags.PartOf: null, Slot.Role: not VolumeRole.Shared }))
         {
@@ -30,7 +30,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         Work.Keep(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
         await Host.AskSpmAsync(Work, new LiveStep.Join(upper.Uuid, merge.Pull, DeletesSnapshot: merge.SnapshotName is not null));
 
-        // Behind the mark nobody begins to use them.
+        // Check for other users only now: once the mark is written, these volumes cannot be activated.
         var target = disk.Volumes[merge.Pull ? depth : depth + 1];
         var readers = SnapshotList.Above(target, await Host.Volumes.ReadAsync()).Prepend(target).Select(volume => volume.Uuid).Intersect(await Host.Volumes.DisksAsync());
         if (readers.Except([disk.Top.Uuid]).ToList() is [var reader, ..])
@@ -74,7 +74,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' has an image in its chain that is not active on this host. Stop the guest.");
         }
-        // Of a disk that was unplugged the verdict stands.
+        // If the disk was unplugged, the recorded commit decision applies.
         var hasSwitched = chain is null ? await Host.IsDecidedAsync(Work) : guest.ImageIn(chain, goes) is null;
         if (!hasSwitched && Work.Note.HasStarted && !Work.IsCancelled)
         {
@@ -115,7 +115,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
 
     protected override bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked) => guest.VolumeOf(image) == (marked.Mark!.Kind == LiveKind.Pull ? marked.Uuid : marked.Parent);
 
-    /// <summary>libvirt writes a path of this host into headers; oVirt believes only uuids.</summary>
+    /// <summary>Restores the backing file names: libvirt writes host paths into the headers, but oVirt accepts only UUIDs.</summary>
     async Task NameParentsAsync(LiveGuest guest, OpenChain chain)
     {
         bool IsWritable(OpenImage open) => guest.VolumeOf(open) is { } volume && Host.Find(volume) is { ReadOnly: false };

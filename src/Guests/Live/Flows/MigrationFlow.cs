@@ -1,6 +1,8 @@
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>G4, at the host that a guest comes to: waits for the migration, has the other host deactivate the disks, and only then writes them.</summary>
+/// <summary>
+/// G4, on the destination host: waits for the migration, has the source deactivate the disks, and only then makes them writable.
+/// </summary>
 sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10), SourceInterval = TimeSpan.FromMilliseconds(500);
@@ -11,7 +13,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     List<Guid> Waiting => [.. Disks.Where(disk => Host.Find(disk) is not { ReadOnly: false })];
 
-    /// <summary>A QEMU that opens its images for writing answers nobody while that write is held.</summary>
+    /// <summary>QEMU may write when it opens its images read-write, and does not respond while that write is held.</summary>
     bool HoldsWrites => Waiting.Exists(disk => Host.Find(disk) is { HeldWrites: > 0 });
 
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
@@ -28,7 +30,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             Work.Keep(Work.Note with { IsForeign = true });
             return;
         }
-        // Other schemes make QEMU run programs and write files.
+        // Other URI schemes would let the caller make QEMU run programs or write files.
         if (!via.StartsWith("tcp:", StringComparison.Ordinal))
         {
             throw Refusal.Invalid($"'{via}' is not a migration address: tcp:HOST:PORT is expected.");
@@ -40,7 +42,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var source = await SourceAsync() ?? throw Refusal.Conflict(
             $"no other host has volume {Disks[0]} active for writing, so there is no guest to migrate.");
         var runs = (await source.AskPeerAsync(new PeerStep.Look(Disks))).Runs;
-        // As -S: it runs only when it is told to.
+        // Equivalent to -S: the guest stays paused after it arrives.
         await guest.Orders.RunAsync("stop");
         await guest.Orders.RunAsync("migrate-set-capabilities", new { Capabilities = new[] { new { Capability = "late-block-activate", State = runs } } });
         try
@@ -63,7 +65,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             try
             {
-                // A node that started again offers it as read-only, and QEMU connects again and again.
+                // Hold writes again: a restarted node exports the volume read-only, and QEMU keeps reconnecting.
                 await Host.Volumes.StandByAsync($"{disk}");
             }
             catch (Refusal changed) when (changed.Code != RefusalCode.Unavailable)
@@ -144,7 +146,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <returns>False: it was given up.</returns>
+    /// <returns>False if the task gave up.</returns>
     async Task<bool> AwaitArrivalAsync(LiveGuest guest, IPeerNode? source)
     {
         var looked = Host.Clock.GetTimestamp();
@@ -163,7 +165,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             }
             else if (Work.GivesUp && hasAnswered && arrivedAt is null)
             {
-                // The source goes on only when this QEMU is gone.
+                // The source guest is resumed only after this QEMU has exited.
                 return Work.Note.HasStarted && await guest.Orders.TryAsync("quit") ? throw Refusal.Unavailable(
                     "the migration is being rolled back.") : false;
             }
@@ -176,7 +178,9 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <param name="arrived">Null when only a held write says that the guest is here. Its QEMU is asked nothing then.</param>
+    /// <param name="arrived">
+    /// Null if a held write is the only evidence that the guest has arrived. QEMU is then not queried, because it would not respond.
+    /// </param>
     async Task<bool> TryTakeOverAsync(LiveGuest? arrived)
     {
         try
@@ -205,16 +209,19 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <summary>The other host may answer late. If this QEMU has ended by then, the former one is the only one with the guest, and must not be ended.</summary>
+    /// <summary>
+    /// Waits for the source to respond, which may take long, and then checks that this QEMU is still alive. If it is not, the source QEMU
+    /// has the only copy of the guest and must not be told to quit.
+    /// </summary>
     async Task<bool> OutlivesAnswerAsync(IPeerNode source, LiveGuest? arrived)
     {
         await source.StatusAsync();
-        // A held write ends with its QEMU's connection.
+        // A held write proves that QEMU is alive, because it is dropped when QEMU disconnects.
         if (HoldsWrites)
         {
             return true;
         }
-        // Throws if QEMU has ended.
+        // Throws if QEMU has exited.
         await (arrived?.Orders.RunStatusAsync() ?? Task.CompletedTask);
         return arrived is not null;
     }
@@ -232,7 +239,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    /// <returns>Null when no other host writes one of the disks.</returns>
+    /// <returns>Null if no other host has one of the disks active for writing.</returns>
     async Task<IPeerNode?> SourceAsync()
     {
         foreach (var disk in Waiting)

@@ -5,14 +5,14 @@ namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Copies the snapshots of a disk to another domain and mirrors its top. The other node runs on the same host.</summary>
 /// <remarks>
-/// Each pool has a verdict of its own, so that each ends its part without the other. The target's is written first and taken back last:
-/// a crash in between leaves two equal disks, never none.
+/// Each pool records its own commit decision, so that it can finish without the other. The target's is written first and retracted last: a
+/// crash in between leaves two identical disks, never none.
 /// </remarks>
 sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
 {
     const long StepBytes = 1L << 30;
 
-    /// <summary>The guest waits for one of these answers.</summary>
+    /// <summary>The timeout for requests to the other node. It is short, because the guest's writes are held during one of them.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     bool hasDisksHere = true;
@@ -75,7 +75,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         else
         {
-            // The SPM has ended this pool's part by the verdict while this node was away.
+            // No volume is marked, as when the SPM has already acted on the commit decision while this node was down.
             await ContinueAsync(guest);
             await ConcludeAsync(Work.Note.IsDone || await Host.IsDecidedAsync(Work));
         }
@@ -84,7 +84,9 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
 
     public override Task AbandonAsync(PoolLook pool) => ConcludeAsync(Work.Note.IsDone);
 
-    /// <summary>With its last disk the guest goes to the other node, too: a QMP socket serves one of them.</summary>
+    /// <summary>
+    /// Also hands the guest's watch to the other node once its last disk has moved, because a QMP socket serves only one client.
+    /// </summary>
     public override async Task<VolumeReply> ResultAsync()
     {
         await using var other = Other();
@@ -134,7 +136,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         catch (Refusal)
         {
-            // The task says that it waits, and the job may get by with less.
+            // The task already reports that it is waiting for space, and the job may need less than was requested.
         }
     }
 
@@ -180,7 +182,9 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
     }
 
-    /// <remarks>A pool that may have a verdict has to hear it: by itself it would keep an outdated copy.</remarks>
+    /// <remarks>
+    /// If the target pool may have a commit decision, notifying it must succeed; otherwise it could keep an outdated copy.
+    /// </remarks>
     async Task ConcludeAsync(bool hasMoved)
     {
         if (Work.Note.Peer is not { } peer)

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>Makes a thin disk larger: its slot, then what this host lets it grow to, then its image. QEMU tells the guest.</summary>
+/// <summary>Enlarges a thin disk: first its slot, then this host's limit for the volume, then the image. QEMU notifies the guest.</summary>
 sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
@@ -39,7 +39,7 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 // Another program has resized the image; only this host's limit is still the old one.
                 await Host.Volumes.TurnAsync(volume.Uuid, LayerUse.Top);
             }
-            // QEMU would make it smaller without a word.
+            // Only ever grow: block_resize would silently shrink a larger image.
             if (image?.SizeBytes < volume.Slot!.CapacityBytes && !Work.IsCancelled)
             {
                 await Host.AwaitCalmAsync([volume.Uuid]);

@@ -1,6 +1,9 @@
 namespace OvirtSpm.Guests.Live.Flows;
 
-/// <summary>Lays an empty volume on each disk. The verdict falls just before QEMU switches: until then such a volume reads like its parent.</summary>
+/// <summary>
+/// Adds an empty overlay to each disk. The commit decision is recorded just before QEMU switches; until the switch, an overlay has the same
+/// contents as its parent.
+/// </summary>
 sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
@@ -12,7 +15,7 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             await new CopyEstimate(Host, guest, disk).RequireCompactionAsync();
         }
-        // QEMU takes a smaller overlay, and the guest's disk shrinks with it.
+        // Use the larger size: QEMU would accept a smaller overlay and shrink the guest's disk.
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), Math.Max(disk.Image.SizeBytes, disk.Top.Slot!.CapacityBytes))).ToList();
         Work.Keep(Work.Note with { Result = layers[0].Volume });
         await Host.AskSpmAsync(Work, new LiveStep.Overlays(snapshot.Name, layers));
@@ -47,7 +50,7 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             throw Refusal.Damaged($"volume {misplaced.Name} was attached on top of the wrong disk of guest '{guest.Name}' instead of its "
                 + "parent, so the guest has been paused. Terminate it, revert to this snapshot, and correct its configuration.");
         }
-        // Of a disk that was unplugged neither is in use, and the verdict stands.
+        // If the disks were unplugged, neither overlays nor parents are in use, and the recorded commit decision applies.
         var areUnplugged = !pool.Marked.Any(overlay => IsOpen(overlay.Parent));
         var isTaken = pool.Marked.Any(overlay => IsOpen(overlay.Uuid)) || areUnplugged && await Host.IsDecidedAsync(Work);
         await (isTaken ? Host.DecideAsync(Work, true) : RetractAsync(guest));
