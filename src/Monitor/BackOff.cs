@@ -1,6 +1,6 @@
 namespace OvirtSpm.Monitor;
 
-/// <summary>Pauses between attempts: doubling from the first to the longest, then staying there.</summary>
+/// <summary>Exponential backoff: the delay between attempts doubles from <see cref="First"/> up to <see cref="Longest"/>.</summary>
 public readonly record struct BackOff(TimeSpan First, TimeSpan Longest)
 {
     /// <param name="failures">Attempts that failed in a row, at least 1.</param>

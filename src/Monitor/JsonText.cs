@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace OvirtSpm.Monitor;
 
-/// <summary>Reads members of JSON somebody else wrote: a wrong kind is "not there", never an exception.</summary>
+/// <summary>Reads members of untrusted JSON. A member of the wrong type is treated as missing instead of throwing.</summary>
 internal static class JsonText
 {
     /// <returns>Null also when the text is not valid Unicode (a lone surrogate escape parses but cannot be read).</returns>

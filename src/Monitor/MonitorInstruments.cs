@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace OvirtSpm.Monitor;
 
-/// <summary>What the monitor counts, on the program's one meter ("ovirt-spm").</summary>
+/// <summary>The guest monitor's metrics, on the program's single meter ("ovirt-spm").</summary>
 public sealed class MonitorInstruments
 {
     public const string MeterName = "ovirt-spm";
@@ -24,7 +24,7 @@ public sealed class MonitorInstruments
         Kills = meter.CreateCounter<long>("spm_guest_kills", "{kill}",
             "Guests killed because they were paused on a storage error for too long");
         Sessions = meter.CreateCounter<long>("spm_qmp_sessions", "{session}", "QMP sessions opened");
-        // Prometheus sees no increase in a series that begins with its first event, and the first pause is the one that matters.
+        // Start each series at zero: otherwise Prometheus sees no increase for the first event, and misses the first pause.
         foreach (var either in (bool[])[true, false])
         {
             Extends.Add(0, Outcome(either));
@@ -50,7 +50,7 @@ public sealed class MonitorInstruments
 
     public Counter<long> Sessions { get; }
 
-    /// <param name="granted">False: refused.</param>
+    /// <param name="granted">False if the request was refused.</param>
     public void Extended(bool granted) => Extends.Add(1, Outcome(granted));
 
     public void Paused(bool byError) => Pauses.Add(1, Reason(byError));

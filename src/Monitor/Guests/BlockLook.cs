@@ -6,16 +6,16 @@ namespace OvirtSpm.Monitor.Guests;
 /// <summary>One guest device with a disk in it, as <c>query-block</c> prints it.</summary>
 /// <param name="NodeName">The node the device uses: the format node, not the one that carries the threshold.</param>
 /// <param name="IoStatus">ok, nospace or failed; empty for devices that do not keep one.</param>
-/// <param name="FileName">What is open under it, as in <see cref="NodeDescription.FileName"/>.</param>
+/// <param name="FileName">The file that the node has open, as in <see cref="NodeDescription.FileName"/>.</param>
 public sealed record DeviceStatus(string Name, string NodeName, string IoStatus, string FileName = "", bool ReadOnly = false)
 {
     /// <summary>The size that the guest sees.</summary>
     public long VirtualBytes { get; init; }
 }
 
-/// <summary>Everything one look at a guest's block layer tells.</summary>
+/// <summary>The state of a guest's block layer, as read by one poll.</summary>
 /// <param name="RunStatus">running, io-error, paused…</param>
-/// <param name="Nodes">By name.</param>
+/// <param name="Nodes">The block nodes, by name.</param>
 /// <param name="HighestBytes">Node name → end of the highest write since the node was opened, failed ones included.</param>
 /// <param name="Below">Node name → name of the node under it. QEMU 7.2 calls this link "parent".</param>
 public sealed record BlockLook(
@@ -31,10 +31,10 @@ public sealed record BlockLook(
     /// <summary>The sockets, devices and files that the guest has open.</summary>
     public IReadOnlyList<string> Files { get; } = [.. Nodes.Values.Select(node => node.OpenPath).OfType<string>()];
 
-    /// <summary>None of these commands drains a node, so they answer while a write is held (R16).</summary>
-    /// <param name="last">The look before this one; null for the first.</param>
-    /// <exception cref="QmpCommandException">QEMU refused one of them.</exception>
-    /// <exception cref="QmpSessionException">The session is over or slow.</exception>
+    /// <summary>Polls QEMU. None of the commands drains a node, so QEMU replies even while a write is held (R16).</summary>
+    /// <param name="last">The result of the previous poll; null for the first.</param>
+    /// <exception cref="QmpCommandException">QEMU rejected one of the commands.</exception>
+    /// <exception cref="QmpSessionException">The session has ended, or a command timed out.</exception>
     public static async ValueTask<BlockLook> TakeAsync(QmpSession session, BlockLook? last, CancellationToken stop)
     {
         Task<JsonElement>[] replies =
@@ -45,15 +45,15 @@ public sealed record BlockLook(
             session.ExecuteAsync("query-status", null, stop).AsTask(),
         ];
         var values = await Task.WhenAll(replies);
-        // QEMU 7.2 ends with a segmentation fault when it is asked for its nodes while a stream job has ended and is not dismissed:
-        // the job's filter node has lost the node under it. libvirt dismisses a moment later, so no such job may be there at all.
+        // query-named-block-nodes crashes QEMU 7.2 while a finished stream job is not yet dismissed, because the job's filter node has lost
+        // its child. A job can finish at any moment, so skip the query while any stream job is listed.
         if (values[0].Items().Any(job => job.Text("type") == "stream"))
             return Read(default, values[1], values[2], values[3]).WithNodesOf(last);
         var nodes = await session.ExecuteAsync("query-named-block-nodes", static json => json.WriteBoolean("flat", true), stop);
         return Read(nodes, values[1], values[2], values[3]);
     }
 
-    /// <summary>Takes what it understands; what is missing or of another kind is left out, never guessed.</summary>
+    /// <summary>Parses the four replies, ignoring members that are missing or have an unexpected type.</summary>
     public static BlockLook Read(JsonElement nodes, JsonElement stats, JsonElement devices, JsonElement status)
     {
         Dictionary<string, NodeDescription> byName = [];
@@ -82,7 +82,7 @@ public sealed record BlockLook(
     /// <summary>Follows the links down to the node whose offsets are offsets in the volume.</summary>
     public static string Bottom(IReadOnlyDictionary<string, string> below, string nodeName)
     {
-        // Bounded: a reply with a ring of links must not hold us for ever.
+        // The bound prevents an endless loop if the links form a cycle.
         for (var steps = 0; steps <= below.Count && below.TryGetValue(nodeName, out var under); steps++)
             nodeName = under;
         return nodeName;
@@ -108,7 +108,9 @@ public sealed record BlockLook(
         return found.ToLookup(one => one.Node, one => one.File);
     }
 
-    /// <summary>The nodes of the last look that are still there, and what new devices tell of theirs; thresholds are not known.</summary>
+    /// <summary>
+    /// Reconstructs the nodes from those of the previous poll that still exist, and from the devices. Thresholds are unknown.
+    /// </summary>
     private BlockLook WithNodesOf(BlockLook? last)
     {
         var nodes = (last?.Nodes.Values ?? []).Where(node => HighestBytes.ContainsKey(node.NodeName))

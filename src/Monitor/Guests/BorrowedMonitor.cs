@@ -26,7 +26,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 
     public event Action? Changed;
 
-    /// <summary>None: a live task depends on events, and would keep the manager out.</summary>
+    /// <summary>Always null: a live task depends on events, and its connection would lock the manager out.</summary>
     public GuestOrders? Orders => null;
 
     /// <summary>A session lasts until a connection fails.</summary>
@@ -58,7 +58,9 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 
     public Task<MigrationPhase> MigrationAsync(CancellationToken stop) => TalkAsync(qemu => qemu.MigrationAsync(default), stop);
 
-    /// <summary>Nobody would receive the event. The watch compares each polled offset with its own copy of the threshold.</summary>
+    /// <summary>
+    /// Does nothing, because no connection would receive the event. The watch compares each polled offset with its own threshold.
+    /// </summary>
     public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => Task.CompletedTask;
 
     public async Task ResumeAsync(CancellationToken stop)

@@ -4,12 +4,14 @@ namespace OvirtSpm.Monitor.Guests;
 
 /// <summary>One disk of one guest, for status pages and metrics. Sizes in bytes.</summary>
 /// <param name="NodeName">The block node at the protocol layer, whose offsets are offsets in the volume.</param>
-/// <param name="PausedForSpace">QEMU stopped the guest because a write to this disk met the end of it.</param>
-/// <param name="Failed">QEMU stopped the guest because I/O on this disk failed, for another reason than space.</param>
+/// <param name="PausedForSpace">QEMU paused the guest because a write to this disk failed with ENOSPC.</param>
+/// <param name="Failed">QEMU paused the guest because of any other I/O error on this disk.</param>
 /// <param name="ThresholdBytes">Null when none is set.</param>
-/// <param name="LastLatency">Threshold event to larger size usable; null before the first extend.</param>
-/// <param name="ExtendLatency">The slowest of the recent ones, as the growth policy sees it; zero before the first.</param>
-/// <param name="Detail">Why the phase is what it is, for people; empty when there is nothing to say.</param>
+/// <param name="LastLatency">The time from the threshold event until the larger size was usable; null before the first extend.</param>
+/// <param name="ExtendLatency">
+/// The slowly decaying maximum of the latencies, which the growth policy uses; zero before the first extend.
+/// </param>
+/// <param name="Detail">A readable explanation of the phase; may be empty.</param>
 public sealed record DiskState(
     VolumeKey Volume, string NodeName, DiskPhase Phase, bool PausedForSpace, bool Failed,
     long AllocatedBytes, long MaximumBytes, long HighestWrittenBytes, long? ThresholdBytes,

@@ -2,7 +2,9 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>What the loop keeps beside the pure state of one disk: clocks, counts, the snapshot for others.</summary>
+/// <summary>
+/// Wraps a disk's pure <see cref="DiskWatch"/> with the mutable state of the guest's loop: flags, write rates and counters.
+/// </summary>
 internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule policy, long implausibleBytes, TimeProvider clock)
 {
     private readonly WriteRate rate = new(clock);
@@ -15,35 +17,35 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
 
     public string NodeName { get; set; } = nodeName;
 
-    /// <summary>Known to be in the guest in this session, though its sizes may still be on their way.</summary>
+    /// <summary>The disk was found in the guest in this session. Its sizes may not be known yet.</summary>
     public bool Present { get; set; } = true;
 
-    /// <summary>Its sizes were read in this session.</summary>
+    /// <summary>The volume's sizes were read in this session.</summary>
     public bool Attached { get; set; }
 
-    /// <summary>Its sizes are being asked for.</summary>
+    /// <summary>A query for the volume's sizes is in flight.</summary>
     public bool Attaching { get; set; }
 
-    /// <summary>Which asking for sizes counts: an answer from before a reconnect does not.</summary>
+    /// <summary>Numbers the size queries, so that a reply from before a reconnect is ignored.</summary>
     public int Attachment { get; set; }
 
-    /// <summary>Why it is present and yet not attached; empty otherwise.</summary>
+    /// <summary>Why the disk is present but not attached; empty otherwise.</summary>
     public string Trouble { get; set; } = "";
 
     /// <summary>The guest was found paused by this disk before its sizes were known.</summary>
     public bool FoundPaused { get; set; }
 
-    /// <summary>The guest stands because I/O on this disk failed.</summary>
+    /// <summary>The guest is paused because I/O on this disk failed.</summary>
     public bool Failed { get; set; }
 
-    /// <summary>Threshold set or fired since the look under way began: what that look says about it is old.</summary>
+    /// <summary>The threshold was set or has fired since the current poll began, so the polled threshold is stale.</summary>
     public bool ThresholdTouched { get; set; }
 
     public long Extends { get; private set; }
 
     public TimeSpan? LastLatency { get; private set; }
 
-    /// <summary>When the event came that made space necessary; null while there is enough. Refusals and retries do not move it.</summary>
+    /// <summary>When the disk began to need more space; null while it has enough. Refusals and retries do not reset it.</summary>
     public long? NeededSince { get; set; }
 
     public DiskState Snapshot => new(volume, NodeName, Watch.Phase, Watch.Paused, Failed, Watch.AllocatedBytes, Watch.MaximumBytes,

@@ -2,7 +2,7 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>The disks of one guest: which event is whose, and who asks the SPM. Only the guest's loop comes in here.</summary>
+/// <summary>Dispatches a guest's events to its disks, and sends their extend requests. Must be called only from the guest's loop.</summary>
 internal sealed class GuestDisks(
     Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, GrowthRule policy, TimeProvider clock,
     MonitorInstruments instruments, GuestWatchOptions options, Action<Action> post, Action<GuestDisk, long> setThreshold, Action resume)
@@ -19,35 +19,37 @@ internal sealed class GuestDisks(
     /// <summary>The size that the guest sees of each volume that is the top of a disk.</summary>
     public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; private set; } = new Dictionary<VolumeKey, long>();
 
-    /// <summary>The uppermost volume of each disk that is written through an image which is no volume.</summary>
+    /// <summary>The uppermost volume of each writable disk whose top image is not a volume, as after an external snapshot.</summary>
     public IReadOnlyList<VolumeKey> Covered { get; private set; } = [];
 
     public DiskState[] Snapshot() => [.. disks.Select(disk => disk.Snapshot)];
 
-    /// <summary>Null when it is none of ours. A pause this loop has not heard of yet has not been given space yet either.</summary>
+    /// <summary>
+    /// Whether a paused disk has space again: false if the loop has not seen the pause yet, null if the disk is not watched.
+    /// </summary>
     public bool? HasSpace(string nodeName) =>
         OfNode(nodeName) is { } disk ? disk is { Attached: true, Watch: { Paused: true, HasSpace: true } } : null;
 
     /// <summary>Volumes under the disks whose I/O failed.</summary>
     public IReadOnlyList<VolumeKey> Failed => [.. disks.Where(disk => disk.Failed).Select(disk => disk.Volume)];
 
-    /// <summary>Null when it is none of ours.</summary>
+    /// <summary>The volume under a block node; null if it is not a watched disk.</summary>
     public VolumeKey? VolumeOf(string nodeName) => OfNode(nodeName)?.Volume;
 
     public void ThresholdPassed(GuestEvent.ThresholdPassed happened)
     {
         if (OfNode(happened.Node) is not { } disk)
-            return; // not ours, or not ours any more
+            return; // not a watched disk
         disk.ThresholdTouched = true;
         if (!disk.Attached)
-            return; // its sizes are on their way, and it starts without a threshold
+            return; // the size query is in flight; the disk will attach without a threshold
         instruments.ThresholdEvents.Add(1);
         var (threshold, beyond) = (Math.Max(0, happened.ThresholdBytes), Math.Max(0, happened.ExcessBytes));
         var end = threshold > long.MaxValue - beyond ? long.MaxValue : threshold + beyond;
         Step(disk, new DiskInput.ThresholdPassed(end), happened.Timestamp);
     }
 
-    /// <returns>False when no disk of ours is under that node.</returns>
+    /// <returns>False if the node does not belong to a watched disk.</returns>
     public bool NoSpace(string nodeName, long timestamp)
     {
         if (OfNode(nodeName) is not { } disk)
@@ -76,7 +78,7 @@ internal sealed class GuestDisks(
     {
         foreach (var disk in disks.Where(disk => disk.Volume == volume))
         {
-            // What was asked for and refused came another way (a held write asks, too): the guest has waited just as long.
+            // After a refusal, another request (such as a held write's) may have extended the volume. The guest's wait still counts.
             if (disk.Watch.OpenRequest is null && allocatedBytes > disk.Watch.AllocatedBytes)
                 CountExtend(disk, clock.GetTimestamp());
             Step(disk, new DiskInput.Grew(allocatedBytes));
@@ -93,7 +95,7 @@ internal sealed class GuestDisks(
             disk.ThresholdTouched = false;
     }
 
-    /// <param name="pausesHold">Whether what the look says about pauses is still so.</param>
+    /// <param name="pausesHold">False if the guest was paused or resumed during the poll, which makes the polled pause state stale.</param>
     public void Seen(BlockLook look, bool pausesHold)
     {
         below = look.Below;
@@ -208,11 +210,11 @@ internal sealed class GuestDisks(
     private void Attached(GuestDisk disk, int attachment, VolumeSizes? sizes, string reason, long armedBytes)
     {
         if (!disk.Present || disk.Attachment != attachment)
-            return; // asked in an earlier session
+            return; // the disk was detached since the query
         disk.Attaching = false;
         disk.Trouble = sizes is null ? reason : "";
         if (sizes is not { } known)
-            return; // the next look tries again
+            return; // the next poll retries
         disk.Attached = true;
         Step(disk, new DiskInput.Attached(disk.NodeName, known, disk.ThresholdTouched ? 0 : armedBytes));
         if (!disk.FoundPaused)
@@ -258,7 +260,7 @@ internal sealed class GuestDisks(
         post(() => Answered(disk, ask.Request, answer, answered));
     }
 
-    /// <summary>A port that throws or never answers must not end the watch of the other disks: it counts as refused.</summary>
+    /// <summary>Treats an exception or a timeout as a refusal, so that it cannot stop the watch of the other disks.</summary>
     private async Task<ExtendAnswer> AnswerAsync(VolumeKey volume, long absoluteBytes)
     {
         using var timeout = new CancellationTokenSource(options.AskTimeout, clock);
@@ -297,7 +299,7 @@ internal sealed class GuestDisks(
     private void CountExtend(GuestDisk disk, long answered)
     {
         if (disk.NeededSince is not { } since)
-            return; // nobody waited
+            return; // the disk was not waiting for space
         var took = clock.GetElapsedTime(since, answered);
         disk.NeededSince = null;
         disk.CountExtend(took);

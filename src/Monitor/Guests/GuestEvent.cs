@@ -1,6 +1,6 @@
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>What a session reports without being asked. Timestamps are those of the watch's clock.</summary>
+/// <summary>An asynchronous event from a session. Timestamps are on the watch's clock.</summary>
 public abstract record GuestEvent
 {
     private GuestEvent() { }

@@ -2,7 +2,7 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>What becomes of a guest that QEMU stopped.</summary>
+/// <summary>Resumes or kills a guest that QEMU has paused.</summary>
 public sealed partial class GuestWatch
 {
     private readonly IStorageProbe storage;
@@ -12,10 +12,11 @@ public sealed partial class GuestWatch
 
     private TimeSpan Now => clock.GetElapsedTime(0);
 
-    // The limit of a guest that is to be killed counts from the last look that saw it run: the closer these are, the longer it may still go on.
+    // With the kill policy, the time in which a guest may be resumed counts from the last poll that saw it running, so frequent polls lose
+    // less of it.
     private bool NeedsClosePolling => pause.Stands || resumeTrouble.Length > 0 || pause.Policy.Behavior is ResumeBehavior.Kill;
 
-    /// <summary>From now on; a pause that lasts is judged by the new one, too.</summary>
+    /// <summary>Changes the policy. It also applies to a pause that is already in progress.</summary>
     public void Use(PausePolicy policy) => Post(() =>
     {
         pause = pause with { Policy = policy };
@@ -74,7 +75,7 @@ public sealed partial class GuestWatch
         {
             var byError = devices.Any(HasFailed);
             var verdict = ResumeRule.Judge(word, devices, disks.HasSpace, node => AfterError(node, probed, Now - began));
-            // What was probed was probed for the pause that was seen: another is judged anew, with the next look.
+            // If the run state has changed, the probes belong to an earlier pause. The next poll evaluates the new one.
             if (byError && before != runChanges && verdict is ResumeVerdict.Continue)
                 FinishResume("");
             else
@@ -84,16 +85,16 @@ public sealed partial class GuestWatch
 
     private StorageVerdict? AfterError(string nodeName, IReadOnlyDictionary<VolumeKey, StorageVerdict> probed, TimeSpan age) =>
         disks.VolumeOf(nodeName) is not { } volume ? null
-        // Judged last: the storage may have kept the probe past the limit.
+        // Check the policy again: a slow probe may have outlasted the kill timeout.
         : pause.Judge(Now) switch
         {
             PauseVerdict.Hold hold => new StorageVerdict.Broken(hold.Reason),
-            // R12: a verdict of long ago (QEMU was slow, this process stood still) says nothing of now: the host id may be gone.
+            // R12: ignore an old probe result (QEMU was slow, or this process stalled): the host id may have been lost since.
             PauseVerdict.Try when age <= 2 * options.ProbeTimeout && probed.TryGetValue(volume, out var verdict) => verdict,
             _ => new StorageVerdict.Broken("its storage will be checked again shortly"),
         };
 
-    /// <summary>A port that throws or never answers has not found the storage whole.</summary>
+    /// <summary>Treats an exception or a timeout as broken storage.</summary>
     private async Task<StorageVerdict> ProbeAsync(VolumeKey volume)
     {
         using var timeout = new CancellationTokenSource(options.ProbeTimeout, clock);
@@ -124,7 +125,7 @@ public sealed partial class GuestWatch
                     await current.ResumeAsync(stop);
                     return () =>
                     {
-                        // The RESUME event says when; the reply to cont only says that QEMU heard.
+                        // The reply to cont only acknowledges the command; the RESUME event reports that the guest is running.
                         instruments.Resumed(byError);
                         if (byError)
                             pause = pause.Continued(sent);
@@ -165,7 +166,7 @@ public sealed partial class GuestWatch
             var (word, devices) = await current.RunStateAsync(stop);
             return () =>
             {
-                // Somebody may have continued or stopped it since the look.
+                // Another client may have resumed or paused the guest since the poll.
                 var isSamePause = word == "io-error" && devices.Any(HasFailed) && before == runChanges;
                 if (isSamePause && pause.Judge(Now) is PauseVerdict.Kill verdict)
                     Quit(current, verdict.Stood);
@@ -179,7 +180,7 @@ public sealed partial class GuestWatch
     {
         killed = $"killed by its policy: it was paused on a storage error for {stood.TotalSeconds:0} s";
         instruments.Kills.Add(1);
-        // R16: the requests that failed wait in the guest's device, not in the storage, so nothing has to drain.
+        // R16: the failed requests are queued in the guest's device, not in the storage, so quitting does not wait for them.
         Begin(async () =>
         {
             await current.KillAsync(stop);

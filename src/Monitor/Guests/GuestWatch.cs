@@ -5,11 +5,11 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>The loop for one guest: keeps the thresholds of its disks set, asks for space, continues it after a pause.</summary>
+/// <summary>The event loop for one guest: sets the write thresholds of its disks, requests extends, and resumes it after a pause.</summary>
 /// <remarks>
-/// One loop takes small actions from one queue and never waits for QEMU or the SPM in between: commands and requests are begun
-/// there and put their outcome back into the queue. So a slow answer for one disk holds up no other, and nothing needs a lock.
-/// The loop may run on the thread of whoever put an action in; it holds that thread only for the action.
+/// The loop runs short actions from one queue, and never waits for QEMU or the SPM: an action starts a command or request, whose result is
+/// posted back to the queue. A slow reply for one disk therefore delays no other, and no locks are needed. Actions may run inline on the
+/// thread that posts them.
 /// </remarks>
 public sealed partial class GuestWatch
 {
@@ -31,7 +31,7 @@ public sealed partial class GuestWatch
     private string runStatus = "unknown", lookTrouble = "";
     private volatile GuestState state;
 
-    /// <param name="transport">To the guest's own QMP socket: QEMU serves one client per socket.</param>
+    /// <param name="transport">Connects to a dedicated QMP socket, because QEMU serves one client per socket.</param>
     /// <param name="findVolume">Which volume a node is the protocol layer of; null for every node that is none.</param>
     public GuestWatch(
         IQmpTransport transport, Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, IStorageProbe storage, GrowthRule policy,
@@ -61,7 +61,7 @@ public sealed partial class GuestWatch
     /// <summary>Snapshot; safe to read from anywhere.</summary>
     public GuestState State => state;
 
-    /// <summary>Raised from the loop after <see cref="State"/> was renewed; must not block.</summary>
+    /// <summary>Raised from the loop after <see cref="State"/> is updated. Handlers must not block.</summary>
     public event Action<GuestState>? Changed;
 
     /// <summary>Runs until stopped. Survives a lost monitor, slow answers and refusals; throws only for broken invariants.</summary>
@@ -86,8 +86,9 @@ public sealed partial class GuestWatch
         state = state with { Connected = false, Detail = "the watch was stopped" };
     }
 
-    /// <summary>Tells the watch that somebody else made a volume larger (absolute bytes, usable on this host). Call it without
-    /// holding a lock.</summary>
+    /// <summary>
+    /// Reports that a volume was extended outside this watch, and that the new size is usable on this host. The caller must hold no lock.
+    /// </summary>
     public void VolumeGrew(VolumeKey volume, long allocatedBytes) => Post(() =>
     {
         disks.Grew(volume, allocatedBytes);
@@ -96,20 +97,22 @@ public sealed partial class GuestWatch
             Look();
     });
 
-    /// <summary>Looks at the guest's disks now, for example after one was plugged in: QEMU sends no event for that.</summary>
+    /// <summary>Polls the guest's disks immediately, for example after a hotplug, for which QEMU sends no event.</summary>
     public void LookNow() => Post(Look);
 
-    /// <summary>After a change of the guest's disks: reads their sizes anew, and forgets those that are gone.</summary>
+    /// <summary>Rereads the sizes of the guest's disks after a change, and forgets the disks that are gone.</summary>
     public void LookAnew() => Post(() =>
     {
         disks.ForgetSizes();
         Look();
     });
 
-    /// <summary>For the session of this moment; null while there is none.</summary>
+    /// <summary>Raw QMP commands on the current session; null if there is none, or if the socket is borrowed.</summary>
     public GuestOrders? Orders => session?.Orders;
 
-    /// <summary>Null while there is none. A borrowed socket can be tried at any time.</summary>
+    /// <summary>
+    /// The current session, or null while disconnected. Never null for a borrowed socket, which connects for each request.
+    /// </summary>
     public IGuestSession? Session => session ?? connection as BorrowedMonitor;
 
     private static QmpMonitor Monitor(IQmpTransport transport, GuestWatchOptions options, TimeProvider clock) =>
@@ -183,7 +186,7 @@ public sealed partial class GuestWatch
             case GuestEvent.IoError error:
                 runChanges++;
                 if (error.PausedForSpace && !disks.NoSpace(error.Node, error.Timestamp))
-                    Look(); // a disk plugged in since the last look
+                    Look(); // the disk may have been hotplugged since the last poll
                 break;
             case GuestEvent.Resumed:
                 (runChanges, runStatus, resumeTrouble, pause) = (runChanges + 1, "running", "", pause.Interrupted());
@@ -199,7 +202,9 @@ public sealed partial class GuestWatch
         }
     }
 
-    /// <summary>Reads everything: at the start, after changes of the graph, and every so often in case an event was lost.</summary>
+    /// <summary>
+    /// Polls the guest's full state: on connecting, after block graph changes, and periodically in case an event was lost.
+    /// </summary>
     private void Look()
     {
         if (session is not { } current)
@@ -238,7 +243,7 @@ public sealed partial class GuestWatch
     {
         (runStatus, lastLook) = (look.RunStatus, look);
         (looked, lookTrouble) = (true, "");
-        // A pause or resume that happened while looking makes what was seen of pauses old; the next look tells.
+        // A pause or resume during the poll makes the polled pause state stale, so poll again.
         disks.Seen(look, sameRun);
         if (sameRun)
             SeenRun(look, began);
@@ -274,7 +279,7 @@ public sealed partial class GuestWatch
         });
     }
 
-    /// <summary>Begins a conversation with QEMU; what it returns is done by the loop, if the session is still the same then.</summary>
+    /// <summary>Starts an exchange with QEMU. The loop runs the action that it returns, unless the session has changed by then.</summary>
     private async void Begin(Func<Task<Action>> talk, IGuestSession current, Action<string> fail)
     {
         Action then;

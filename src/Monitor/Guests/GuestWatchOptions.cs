@@ -2,33 +2,37 @@ using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>How patient a guest's watch is.</summary>
+/// <summary>The timeouts, intervals and limits of a <see cref="GuestWatch"/>.</summary>
 public sealed record GuestWatchOptions
 {
     public static readonly GuestWatchOptions Default = new();
 
     public QmpLimits Limits { get; init; } = QmpLimits.Default;
 
-    /// <summary>Between looks at everything, when all thresholds are set: finds new disks and lost events.</summary>
+    /// <summary>The poll interval while all thresholds are set. Polling finds new disks and makes up for lost events.</summary>
     public TimeSpan PollInterval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The same while a disk has no threshold although it should, or its guest is paused.</summary>
+    /// <summary>
+    /// The poll interval while a disk lacks its threshold, the guest is paused for space or on an error, or its policy is kill.
+    /// </summary>
     public TimeSpan UnarmedPollInterval { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>An extend without an answer counts as refused after this and is asked again.</summary>
+    /// <summary>An extend request without a reply within this time is treated as refused, and retried.</summary>
     public TimeSpan AskTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Storage that has not answered a probe by then is not whole; asked again with the next look.</summary>
+    /// <summary>Storage that does not answer a probe within this time is treated as broken. The next poll probes it again.</summary>
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Until <see cref="GuestWatch.Use"/> says otherwise.</summary>
+    /// <summary>The initial policy; <see cref="GuestWatch.Use"/> changes it.</summary>
     public PausePolicy Pauses { get; init; } = PausePolicy.Default;
 
     public BackOff AskAgain { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
     public BackOff Reconnect { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
-    /// <summary>How far behind the next target a write may end before the image is held to be corrupt. Requests in flight
-    /// get there honestly: QEMU's NBD client keeps 16 of at most 32 MiB each.</summary>
+    /// <summary>
+    /// How far beyond the next target size a write may end before the image is considered corrupt. Requests in flight can legitimately
+    /// overshoot: QEMU's NBD client keeps up to 16, of at most 32 MiB each.
+    /// </summary>
     public long ImplausibleBytes { get; init; } = 1L << 30;
 }

@@ -11,6 +11,6 @@ public interface IGuestMonitor
     /// <summary>Raised when <see cref="Trouble"/> has changed; must not block.</summary>
     event Action? Changed;
 
-    /// <summary>Each session is the caller's until it requests the next one. Ends only when stopped.</summary>
+    /// <summary>Yields successive sessions until cancelled. The caller may use each one until it requests the next.</summary>
     IAsyncEnumerable<IGuestSession> SessionsAsync(CancellationToken stop);
 }

@@ -14,7 +14,7 @@ public interface IGuestSession
     /// <summary>Ends with a <see cref="QmpSessionException"/> that says why the session is over.</summary>
     IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop);
 
-    /// <param name="last">The previous look; null for the first.</param>
+    /// <param name="last">The result of the previous poll; null for the first.</param>
     ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop);
 
     Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop);
@@ -30,10 +30,10 @@ public interface IGuestSession
 
 public enum MigrationPhase
 {
-    /// <summary>The guest did not come by a migration, and is not leaving.</summary>
+    /// <summary>The guest did not arrive by migration, and is not being migrated.</summary>
     None,
 
-    /// <summary>The QEMU waits for the guest.</summary>
+    /// <summary>QEMU is waiting for an incoming migration.</summary>
     Incoming,
 
     /// <summary>The guest is here, and may have come by a migration.</summary>

@@ -2,21 +2,21 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>Whether a guest that an I/O error stopped may send its requests to a volume again.</summary>
+/// <summary>Whether a guest that is paused on an I/O error may retry its requests on a volume.</summary>
 public abstract record StorageVerdict
 {
     private StorageVerdict() { }
 
-    /// <summary>The volume is this host's to write, and its device answers.</summary>
+    /// <summary>This host may write to the volume, and its storage responds.</summary>
     public sealed record Whole : StorageVerdict;
 
-    /// <param name="Reason">For people. Asked again later.</param>
+    /// <param name="Reason">Shown to the user. The storage is probed again later.</param>
     public sealed record Broken(string Reason) : StorageVerdict;
 }
 
 /// <summary>Port: the storage behind a volume of this host.</summary>
 public interface IStorageProbe
 {
-    /// <summary>May take as long as the storage does not answer; whoever asks stops waiting.</summary>
+    /// <summary>May hang for as long as the storage does, so the caller must apply a timeout.</summary>
     ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop);
 }

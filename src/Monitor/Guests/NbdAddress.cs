@@ -6,7 +6,9 @@ namespace OvirtSpm.Monitor.Guests;
 /// <summary>Reads the addresses QEMU prints for NBD nodes. Source: what QEMU 7.2 prints, and block/nbd.c.</summary>
 public static class NbdAddress
 {
-    /// <returns>Null for anything that is not NBD on a Unix socket. QEMU does not escape the path, so neither do we unescape.</returns>
+    /// <returns>
+    /// Null unless the address is NBD over a Unix socket. The path is returned verbatim, because QEMU does not escape it.
+    /// </returns>
     public static string? SocketPath(string fileName)
     {
         const string Scheme = "nbd+unix://", Query = "?socket=";
@@ -19,7 +21,9 @@ public static class NbdAddress
         return path.Length > 0 ? path : null;
     }
 
-    /// <summary>What the protocol node has open. A format node on a chain that was put together at run time prints all of that chain as JSON.</summary>
+    /// <summary>
+    /// Extracts the protocol node's file name. A format node whose chain was assembled at run time reports the whole chain as JSON.
+    /// </summary>
     public static string Innermost(string fileName)
     {
         if (!fileName.StartsWith("json:", StringComparison.Ordinal))

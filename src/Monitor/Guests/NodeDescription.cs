@@ -1,13 +1,15 @@
 namespace OvirtSpm.Monitor.Guests;
 
 /// <summary>One block node as <c>query-named-block-nodes</c> prints it.</summary>
-/// <param name="NodeName">At most 31 characters, so never a place for uuids.</param>
+/// <param name="NodeName">At most 31 characters, which is too short for a UUID.</param>
 /// <param name="FileName">For NBD on a Unix socket <c>nbd+unix:///export?socket=/path</c>, or <c>json:{…}</c> with options
 /// an address cannot express. A format node repeats the name of the node under it.</param>
 /// <param name="WriteThresholdBytes">0 when none is set, and again after it fired; null when it is not known.</param>
 public sealed record NodeDescription(string NodeName, string Driver, string FileName, bool ReadOnly, long? WriteThresholdBytes)
 {
-    /// <summary>The protocol node under a guest's device: <c>query-block</c> tells what it has open, not its driver.</summary>
+    /// <summary>
+    /// Describes the protocol node under a guest device. <c>query-block</c> reports only its file, so the driver is inferred.
+    /// </summary>
     public static NodeDescription UnderDevice(string nodeName, string fileName, bool readOnly)
     {
         var file = NbdAddress.Innermost(fileName);

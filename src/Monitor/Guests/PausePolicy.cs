@@ -1,21 +1,23 @@
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>What becomes of a guest that QEMU stopped because its storage failed: oVirt's resume behavior of a VM.</summary>
+/// <summary>oVirt's resume behavior of a VM: what happens to a guest that QEMU has paused on a storage error.</summary>
 public enum ResumeBehavior
 {
-    /// <summary>It goes on when the storage is back.</summary>
+    /// <summary>The guest is resumed when the storage recovers.</summary>
     AutoResume,
 
-    /// <summary>It stands until a person continues it.</summary>
+    /// <summary>The guest stays paused until an operator resumes it.</summary>
     LeavePaused,
 
-    /// <summary>It goes on when the storage is back soon; after a limit it is ended, since it may have been started elsewhere.</summary>
+    /// <summary>
+    /// The guest is resumed if the storage recovers in time. Otherwise it is killed, as it may have been restarted elsewhere.
+    /// </summary>
     Kill,
 }
 
-/// <param name="KillAfter">For <see cref="ResumeBehavior.Kill"/>: the longest it may have stood and still go on.</param>
+/// <param name="KillAfter">For <see cref="ResumeBehavior.Kill"/>: how long the guest may be paused and still be resumed.</param>
 public sealed record PausePolicy(ResumeBehavior Behavior, TimeSpan KillAfter)
 {
-    /// <summary>As oVirt's for a VM without a lease. The limit is oVirt's, and eight of sanlock's usual io timeouts.</summary>
+    /// <summary>oVirt's default for a VM without a lease. The timeout is also oVirt's: eight times sanlock's default I/O timeout.</summary>
     public static readonly PausePolicy Default = new(ResumeBehavior.AutoResume, TimeSpan.FromSeconds(80));
 }

@@ -1,28 +1,30 @@
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>Whether a guest that QEMU stopped may go on.</summary>
+/// <summary>Whether a guest that QEMU has paused may be resumed.</summary>
 public abstract record ResumeVerdict
 {
     private ResumeVerdict() { }
 
     public sealed record Continue : ResumeVerdict;
 
-    /// <summary>Nothing to resume: it runs.</summary>
+    /// <summary>The guest is already running.</summary>
     public sealed record Runs : ResumeVerdict;
 
-    /// <param name="Reason">For people.</param>
+    /// <param name="Reason">Why the guest stays paused; shown to the user.</param>
     public sealed record Leave(string Reason) : ResumeVerdict;
 }
 
-/// <summary>Only pauses of QEMU's own are ended, and only when every disk that caused one has space (R31) or its storage back.</summary>
+/// <summary>
+/// Resumes only a guest that QEMU itself has paused, and only once every full disk has space (R31) and every failed disk has recovered.
+/// </summary>
 public static class ResumeRule
 {
-    /// <param name="hasSpace">Device's node → whether that volume has space now; null when it is none of ours.</param>
-    /// <param name="storage">Device's node → whether a request that failed may be sent again; null when it is none of ours.</param>
+    /// <param name="hasSpace">Whether the volume under a device's node has space again; null if it is not in this pool.</param>
+    /// <param name="storage">Whether failed requests to a device's node may be retried; null if its volume is not in this pool.</param>
     public static ResumeVerdict Judge(
         string runStatus, IReadOnlyList<DeviceStatus> devices, Func<string, bool?> hasSpace, Func<string, StorageVerdict?> storage)
     {
-        // "running" can be the truth of a moment ago: QEMU sends BLOCK_IO_ERROR before it stops the processors.
+        // "running" may be stale: QEMU sends BLOCK_IO_ERROR before it stops the vCPUs.
         if (runStatus is not ("io-error" or "running"))
             return new ResumeVerdict.Leave(
                 $"its disks are ready, but the guest is '{runStatus}' for another reason; it resumes when that state clears");

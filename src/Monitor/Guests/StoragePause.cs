@@ -1,41 +1,39 @@
 namespace OvirtSpm.Monitor.Guests;
 
-/// <summary>What to do with a guest that stands on a storage error.</summary>
+/// <summary>What to do with a guest that is paused on a storage error.</summary>
 public abstract record PauseVerdict
 {
     private PauseVerdict() { }
 
-    /// <summary>It does not stand on a storage error.</summary>
+    /// <summary>The guest is not paused on a storage error.</summary>
     public sealed record Nothing : PauseVerdict;
 
-    /// <summary>It may go on if its storage is whole.</summary>
+    /// <summary>The guest may be resumed if its storage has recovered.</summary>
     public sealed record Try : PauseVerdict;
 
-    /// <param name="Reason">For people.</param>
+    /// <param name="Reason">Why the guest stays paused; shown to the user.</param>
     public sealed record Hold(string Reason) : PauseVerdict;
 
-    /// <param name="Stood">How long it was seen to stand.</param>
+    /// <param name="Stood">How long the guest has been observed to be paused.</param>
     public sealed record Kill(TimeSpan Stood) : PauseVerdict;
 }
 
-/// <summary>How long a guest has stood on a storage error, and what its policy says to that. Pure.</summary>
+/// <summary>Tracks how long a guest has been paused on a storage error, and applies its policy. Immutable.</summary>
 /// <remarks>
-/// QEMU does not say when it stopped a guest: some time between the beginning of the last look that saw it run and the first that saw it stand.
-/// The limit of <see cref="ResumeBehavior.Kill"/> takes the earlier moment where it forbids (the guest may have been started elsewhere since) and
-/// the later where it acts (nothing is ended that has not stood that long).
-/// <code>
-///   looks     runs        stands
-///   ──────────┼──── ✕ ────┼──────────────────────────────────────────▶ time
-///             └─ may go on for KillAfter ─▶│ held │
-///                         └─ KillAfter ───────────▶ killed
-/// </code>
+/// QEMU does not report when it paused a guest. The pause began between the start of the last poll that saw the guest running and the first
+/// poll that saw it paused.
+/// <see cref="ResumeBehavior.Kill"/> is conservative with both bounds. It stops resuming the guest KillAfter after the earlier one, because
+/// the guest may have been restarted elsewhere. It kills the guest KillAfter after the later one, so that no guest is killed early. In
+/// between, the guest stays paused.
 /// </remarks>
 public sealed record StoragePause(PausePolicy Policy)
 {
-    /// <summary>Between attempts to continue a guest that stops again each time: its sectors may be bad while its paths are good.</summary>
+    /// <summary>
+    /// The delay between resumes of a guest that keeps pausing: it may be hitting bad sectors on storage whose paths work.
+    /// </summary>
     public static readonly BackOff TryAgain = new(TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1));
 
-    /// <summary>A guest that ran for so long after it was continued has got over its error.</summary>
+    /// <summary>A guest that runs this long after a resume is considered recovered, and its backoff is reset.</summary>
     public static readonly TimeSpan Settled = TimeSpan.FromMinutes(1);
 
     private TimeSpan? RanAt { get; init; }
@@ -48,21 +46,21 @@ public sealed record StoragePause(PausePolicy Policy)
 
     public bool Stands => StoodAt is not null;
 
-    /// <param name="began">When the look began: what it saw was so no earlier.</param>
+    /// <param name="began">When the poll started; the state that it reports is no older than this.</param>
     /// <param name="ours">A disk of this pool has failed.</param>
-    /// <param name="any">Some disk has.</param>
+    /// <param name="any">Any of the guest's disks has failed.</param>
     public StoragePause Saw(TimeSpan began, TimeSpan now, string runStatus, bool ours, bool any) => runStatus switch
     {
         "running" => this with { RanAt = began, StoodAt = null, Tries = began - TriedAt >= Settled ? 0 : Tries },
-        // A volume that was taken from this host is not ours any more: its guest stands as before.
+        // A volume that this host has lost is not counted as this pool's, but the guest's pause continues.
         "io-error" when ours || any && Stands => this with { StoodAt = StoodAt ?? now },
         _ => this with { StoodAt = null },
     };
 
-    /// <summary>It was continued, or the monitor was lost: what is seen next has not stood since what was seen before.</summary>
+    /// <summary>Restarts the timing of the pause, because the guest was resumed or the monitor connection was lost.</summary>
     public StoragePause Interrupted() => this with { StoodAt = null };
 
-    /// <param name="sent">Before the command: the guest ran after that.</param>
+    /// <param name="sent">The time just before the resume command was sent; the guest ran after it.</param>
     public StoragePause Continued(TimeSpan sent) => this with { RanAt = sent, StoodAt = null, Tries = Tries + 1, TriedAt = sent };
 
     public PauseVerdict Judge(TimeSpan now)

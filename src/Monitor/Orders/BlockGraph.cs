@@ -3,28 +3,32 @@ using OvirtSpm.Monitor.Guests;
 
 namespace OvirtSpm.Monitor.Orders;
 
-/// <param name="IsWhole">It has recorded every write since it was made.</param>
+/// <param name="IsWhole">The bitmap is recording and consistent, so it covers every write since its creation.</param>
 public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPersistent, bool IsWhole);
 
 /// <summary>One image that QEMU has open.</summary>
-/// <param name="Node">Its format node.</param>
+/// <param name="Node">The name of the image's format node.</param>
 /// <param name="FileNode">The node that has the socket, device or file open.</param>
-/// <param name="Path">Empty where it is none of these.</param>
-/// <param name="KeepsBitmaps">The image can store them.</param>
+/// <param name="Path">The path of that socket, device or file; empty for other protocols.</param>
+/// <param name="KeepsBitmaps">The image can store persistent bitmaps (qcow2 version 3).</param>
 public sealed record OpenImage(string Node, string FileNode, string Path, string Format, long SizeBytes, bool ReadOnly, bool KeepsBitmaps, IReadOnlyList<DirtyBitmap> Bitmaps);
 
-/// <summary>What a device or an export of QEMU uses.</summary>
-/// <param name="Root">The node that it is attached to; a filter may stand between that and the first image.</param>
-/// <param name="Images">The top first.</param>
+/// <summary>The backing chain of a QEMU device or export.</summary>
+/// <param name="Root">The node that the device or export is attached to. It may be a filter above the first image.</param>
+/// <param name="Images">The images, top first.</param>
 public sealed record OpenChain(string Root, IReadOnlyList<OpenImage> Images);
 
-/// <summary>QEMU's images, and which lies on which.</summary>
-/// <param name="Images">Also those that nothing uses.</param>
-/// <param name="Exports">Their ids.</param>
-/// <param name="UncopiedBytes">What jobs have not begun to copy. Unlike their own progress it does not lag.</param>
+/// <summary>QEMU's open images and their backing chains.</summary>
+/// <param name="Images">All images, including those in no chain.</param>
+/// <param name="Exports">The ids of QEMU's block exports.</param>
+/// <param name="UncopiedBytes">
+/// The bytes that block jobs have not started to copy, from their dirty bitmaps. Unlike job progress, this does not lag.
+/// </param>
 public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<OpenImage> Images, IReadOnlySet<string> Nodes, IReadOnlyList<string> Exports, long UncopiedBytes)
 {
-    /// <param name="links">Of <c>x-debug-query-block-graph</c>: no other answer names the node below one that only an export uses.</param>
+    /// <param name="links">
+    /// The reply to <c>x-debug-query-block-graph</c>, the only query that names the backing node of a node that only an export uses.
+    /// </param>
     public static BlockGraph Read(JsonElement nodes, JsonElement links, JsonElement devices, JsonElement exports)
     {
         var byName = nodes.Items().ToLookup(node => node.Text("node-name") ?? "");
@@ -34,7 +38,7 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
         string? Child(string node, string role) => edges[(node, role)].FirstOrDefault();
         bool IsFormat(string node) => byName[node].FirstOrDefault().Text("drv") is "qcow2" or "raw";
 
-        // Bounded: a reply with a ring of links must not hold us for ever.
+        // The bound prevents an endless loop if the links form a cycle.
         IEnumerable<string> Walk(string? node, Func<string, string?> next)
         {
             for (var steps = 0; node is not null && steps <= byName.Count; node = next(node), steps++)

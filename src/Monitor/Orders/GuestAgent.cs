@@ -3,22 +3,24 @@ using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Monitor.Orders;
 
-/// <summary>QEMU's guest agent. The guest writes its answers: they are bounded, and only their kind is believed.</summary>
+/// <summary>
+/// A client of the QEMU guest agent. Replies are untrusted: their size is limited, and only success or failure is acted on.
+/// </summary>
 public sealed class GuestAgent(IQmpTransport transport, TimeProvider clock)
 {
     private const int LongestAnswerBytes = 64 << 10;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <exception cref="IOException">It did not answer; it may still do it.</exception>
-    /// <exception cref="QmpCommandException">It refused. A freeze that fails leaves nothing frozen.</exception>
+    /// <exception cref="IOException">The agent did not reply; it may still execute the command.</exception>
+    /// <exception cref="QmpCommandException">The agent rejected the command. A failed freeze leaves nothing frozen.</exception>
     public async Task RunAsync(string command)
     {
         using var limit = new CancellationTokenSource(Patience, clock);
         try
         {
             await using var stream = await transport.ConnectAsync(limit.Token);
-            // The channel outlives connections: answers to a former one may come first.
+            // The channel outlives connections, so replies to an earlier connection may arrive first.
             var id = clock.GetTimestamp();
             await stream.WriteAsync(Encoding.ASCII.GetBytes($"{{\"execute\":\"{command}\",\"id\":{id}}}\n"), limit.Token);
             var lines = new QmpLineReader(stream, LongestAnswerBytes);

@@ -7,9 +7,9 @@ namespace OvirtSpm.Monitor.Orders;
 /// <param name="IoStatus">ok, nospace or failed.</param>
 public sealed record BlockJob(string Id, string Type, string Status, string IoStatus, long DoneBytes, long TotalBytes, string? Error, bool IsBusy);
 
-/// <summary>Commands to one QEMU, over the connection of its watch. None is cancelled: its outcome would be unknown.</summary>
+/// <summary>Sends QMP commands over the connection of a guest's watch. They cannot be cancelled, as the outcome would be unknown.</summary>
 /// <exception cref="QmpCommandException">QEMU refused.</exception>
-/// <exception cref="QmpSessionException">The session is over or slow; the command may have taken effect.</exception>
+/// <exception cref="QmpSessionException">The session has ended or the command timed out; it may have taken effect.</exception>
 public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> execute)
 {
     public GuestOrders(QmpSession session)
@@ -27,12 +27,14 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
         DefaultIgnoreCondition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingNull,
     };
 
-    /// <param name="arguments">Its members, as QMP spells them: <c>NodeName</c> becomes <c>node-name</c>.</param>
+    /// <param name="arguments">
+    /// An object whose property names are converted to QMP's style: <c>NodeName</c> becomes <c>node-name</c>.
+    /// </param>
     public Task<JsonElement> RunAsync(string command, object? arguments = null) =>
         execute(command, arguments is null ? null : JsonSerializer.SerializeToElement(arguments, Names));
 
-    /// <summary>For what may be done already, or whose effect the caller looks for anyway.</summary>
-    /// <returns>False: QEMU refused.</returns>
+    /// <summary>Runs a command that may fail harmlessly: it may be in effect already, or the caller checks its effect.</summary>
+    /// <returns>False if QEMU rejected the command.</returns>
     public async Task<bool> TryAsync(string command, object? arguments = null)
     {
         try
@@ -46,13 +48,13 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
         }
     }
 
-    /// <summary>All of them at one moment, or none.</summary>
+    /// <summary>Runs the actions atomically.</summary>
     public Task TransactAsync(IEnumerable<QmpAction> actions) => RunAsync("transaction", new { Actions = actions });
 
     /// <returns>running, paused, io-error, inmigrate, postmigrate…</returns>
     public async Task<string> RunStatusAsync() => (await RunAsync("query-status")).Text("status") ?? "unknown";
 
-    /// <summary>Of the last migration, to or from this QEMU.</summary>
+    /// <summary>Queries the state of the latest migration to or from this QEMU.</summary>
     public async Task<(string Status, double Progress, string? Error)> MigrationAsync()
     {
         var told = await RunAsync("query-migrate");
@@ -66,13 +68,13 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
             job.Text("device") ?? "", job.Text("type") ?? "", job.Text("status") ?? "", job.Text("io-status") ?? "ok", job.Number("offset") ?? 0, job.Number("len") ?? 0, job.Text("error"), job.Flag("busy"))),
     ];
 
-    /// <returns>Null while a stream job is there: see <see cref="Guests.BlockLook"/> for what that does to QEMU.</returns>
+    /// <returns>Null while a stream job exists, because the query could crash QEMU; see <see cref="Guests.BlockLook"/>.</returns>
     public async Task<BlockGraph?> GraphAsync() => (await JobsAsync()).Any(job => job.Type == "stream") ? null : BlockGraph.Read(
         await RunAsync("query-named-block-nodes", new { Flat = true }), await RunAsync("x-debug-query-block-graph"),
         await RunAsync("query-block"), await RunAsync("query-block-exports"));
 
-    /// <summary>Writes what QEMU has cached of an image. QMP has no command for it.</summary>
-    /// <remarks>"flush" says nothing when it fails. "reopen" flushes, too, changes nothing, and says so (QEMU 7.2).</remarks>
+    /// <summary>Flushes QEMU's cache of an image. This uses the human monitor, because QMP has no such command.</summary>
+    /// <remarks>In QEMU 7.2, "flush" fails silently. "reopen" without options also flushes, and does report a failure.</remarks>
     public async Task FlushAsync(string node)
     {
         foreach (var verb in (string[])["flush", "reopen"])

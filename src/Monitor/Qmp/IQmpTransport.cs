@@ -1,11 +1,11 @@
 namespace OvirtSpm.Monitor.Qmp;
 
-/// <summary>The way to one QEMU's monitor. The stream carries QMP in both directions and belongs to the caller.</summary>
+/// <summary>Connects to one QEMU's monitor. The stream carries QMP in both directions, and the caller owns it.</summary>
 public interface IQmpTransport
 {
-    /// <summary>What a person is told when this monitor cannot be reached, for example a socket path.</summary>
+    /// <summary>Identifies the monitor in messages, for example by its socket path.</summary>
     string Name { get; }
 
-    /// <exception cref="IOException">Nothing answers there; the message says what was tried and why it failed.</exception>
+    /// <exception cref="IOException">The connection failed; the message gives the address and the cause.</exception>
     ValueTask<Stream> ConnectAsync(CancellationToken stop);
 }

@@ -2,16 +2,16 @@ using System.Runtime.CompilerServices;
 
 namespace OvirtSpm.Monitor.Qmp;
 
-/// <summary>Keeps a monitor connected: one session after the other, with growing pauses while nothing answers.</summary>
+/// <summary>Keeps a monitor connected: opens a new session whenever one ends, with backoff after failures.</summary>
 public sealed class QmpConnection(IQmpTransport transport, QmpLimits limits, BackOff backOff, TimeProvider clock)
 {
-    /// <summary>Why there is no session now, for people; empty while there is one.</summary>
+    /// <summary>Why there is no session, for display; empty while there is one.</summary>
     public string Trouble { get; private set; } = "not connected yet";
 
     /// <summary>Raised when <see cref="Trouble"/> changed; must not block.</summary>
     public event Action? Changed;
 
-    /// <summary>Each session is the caller's until it asks for the next one. Ends only when stopped.</summary>
+    /// <summary>Yields successive sessions until cancelled. Each one is disposed when the caller requests the next.</summary>
     public async IAsyncEnumerable<QmpSession> SessionsAsync([EnumeratorCancellation] CancellationToken stop)
     {
         var failures = 0;
@@ -22,7 +22,7 @@ public sealed class QmpConnection(IQmpTransport transport, QmpLimits limits, Bac
                 var opened = clock.GetTimestamp();
                 await using (session)
                     yield return session;
-                // A QEMU that greets and hangs up at once must not be called in a tight loop.
+                // Count a short session as a failure, to avoid a tight loop with a QEMU that greets and then disconnects.
                 failures = clock.GetElapsedTime(opened) < backOff.Longest ? failures + 1 : 1;
                 Report("the session was closed; reconnecting");
             }

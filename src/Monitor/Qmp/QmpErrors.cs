@@ -1,6 +1,6 @@
 namespace OvirtSpm.Monitor.Qmp;
 
-/// <summary>QEMU understood a command and refused it. The session goes on.</summary>
+/// <summary>QEMU rejected a command. The session remains usable.</summary>
 public sealed class QmpCommandException(string command, string errorClass, string description)
     : Exception($"QEMU refused '{command}': {description} ({errorClass})")
 {
@@ -12,5 +12,5 @@ public sealed class QmpCommandException(string command, string errorClass, strin
     public string Description { get; } = description;
 }
 
-/// <summary>The conversation with QEMU is over or never began; whether an open command took effect is unknown.</summary>
+/// <summary>The session has ended, could not be opened, or timed out. A pending command may or may not have taken effect.</summary>
 public sealed class QmpSessionException(string reason, Exception? cause = null) : IOException(reason, cause);

@@ -1,14 +1,16 @@
 namespace OvirtSpm.Monitor.Qmp;
 
-/// <summary>Cuts a byte stream into lines. QEMU sends one JSON value per line, ended by CR LF.</summary>
-/// <remarks>The buffer doubles from 4 KiB only as bytes really arrive and never beyond the limit.</remarks>
+/// <summary>Splits a byte stream into lines. QEMU sends one JSON value per line, terminated by CR LF.</summary>
+/// <remarks>The buffer starts at 4 KiB and doubles when it is full, up to the limit.</remarks>
 public sealed class QmpLineReader(Stream stream, int limitBytes)
 {
     private byte[] buffer = new byte[Math.Min(4096, limitBytes)];
     private int start, end, searched;
 
-    /// <returns>The line without its end, valid until the next call; null at the end of the stream.
-    /// Blank lines are skipped; a last line without its end is dropped: it was cut off.</returns>
+    /// <returns>
+    /// The line without its terminator, valid until the next call; null at the end of the stream. Blank lines are skipped, and an
+    /// unterminated last line is dropped as truncated.
+    /// </returns>
     /// <exception cref="QmpSessionException">A line is longer than the limit.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken stop)
     {
@@ -27,7 +29,7 @@ public sealed class QmpLineReader(Stream stream, int limitBytes)
 
     private bool TryCut(out ReadOnlyMemory<byte> line)
     {
-        // Only bytes not looked at before: a long message in small pieces stays linear.
+        // Search only the new bytes, so that a long message that arrives in small pieces takes linear time.
         var newline = buffer.AsSpan(searched..end).IndexOf((byte)'\n');
         searched = newline < 0 ? end : searched + newline + 1;
         line = newline < 0 ? default : buffer.AsMemory(start..(searched - 1));

@@ -2,20 +2,20 @@ using System.Text.Json;
 
 namespace OvirtSpm.Monitor.Qmp;
 
-/// <summary>One line → one message. Never throws.</summary>
+/// <summary>Parses one line into one message. Never throws.</summary>
 public static class QmpParser
 {
     /// <summary>QEMU nests one object for each backing image. This is its own parser's limit.</summary>
     internal static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1024 };
 
-    /// <param name="arrivedTimestamp">Goes into events unchanged.</param>
+    /// <param name="arrivedTimestamp">Copied into the message if it is an event.</param>
     public static QmpMessage Parse(ReadOnlyMemory<byte> line, long arrivedTimestamp)
     {
         JsonElement root;
         try
         {
             using var document = JsonDocument.Parse(line, Deep);
-            // The line's buffer is used again for the next one.
+            // Clone, because the line's buffer is reused.
             root = document.RootElement.Clone();
         }
         catch (JsonException error)

@@ -4,10 +4,10 @@ using System.Threading.Channels;
 
 namespace OvirtSpm.Monitor.Qmp;
 
-/// <summary>One conversation with one QEMU: any number of commands at a time, events as they come.</summary>
+/// <summary>One QMP connection, with concurrent commands and asynchronous events.</summary>
 /// <remarks>
-/// Ends for good at the first thing that is wrong with the stream; <see cref="QmpConnection"/> opens the next one.
-/// Replies are matched by id, so a slow command holds up no other.
+/// The first error on the stream ends the session permanently; <see cref="QmpConnection"/> then opens a new one. Replies are matched by id,
+/// so a command can be sent while others are pending.
 /// </remarks>
 public sealed class QmpSession : IAsyncDisposable
 {
@@ -35,14 +35,16 @@ public sealed class QmpSession : IAsyncDisposable
         });
     }
 
-    /// <summary>QEMU's version, for people.</summary>
+    /// <summary>QEMU's version, for display.</summary>
     public string Version { get; private set; } = "";
 
     /// <summary>Completes when the session has ended; its exception says why.</summary>
     public ChannelReader<QmpEvent> Events => events.Reader;
 
-    /// <summary>Takes the stream over: reads the greeting and negotiates capabilities.</summary>
-    /// <exception cref="QmpSessionException">No QMP monitor, or one that already serves somebody else (QEMU then stays silent).</exception>
+    /// <summary>Takes ownership of the stream, reads the greeting and negotiates capabilities.</summary>
+    /// <exception cref="QmpSessionException">
+    /// The peer is not a QMP monitor, or is serving another client (QEMU then sends no greeting).
+    /// </exception>
     public static async ValueTask<QmpSession> OpenAsync(Stream stream, QmpLimits limits, TimeProvider clock, CancellationToken stop)
     {
         var session = new QmpSession(stream, limits, clock);
@@ -67,7 +69,7 @@ public sealed class QmpSession : IAsyncDisposable
 
     /// <param name="arguments">Writes the members of the arguments object; null for none.</param>
     /// <returns>The reply's value.</returns>
-    /// <exception cref="QmpCommandException">QEMU refused; class and description inside.</exception>
+    /// <exception cref="QmpCommandException">QEMU rejected the command.</exception>
     /// <exception cref="QmpSessionException">The session is over, or no reply came in time.</exception>
     public async ValueTask<JsonElement> ExecuteAsync(string command, Action<Utf8JsonWriter>? arguments, CancellationToken stop)
     {
@@ -149,7 +151,7 @@ public sealed class QmpSession : IAsyncDisposable
             await stream.WriteAsync(line, stop);
             await stream.FlushAsync(stop);
         }
-        // Half a command may be out, and whatever came after it would be read as its second half.
+        // The command may be partly sent, and QEMU would read the next one as its remainder.
         catch (OperationCanceledException error) when (Ended is null && error.CancellationToken == stop)
         {
             End("QEMU did not accept a command in time; its main loop is blocked", error);
@@ -182,8 +184,8 @@ public sealed class QmpSession : IAsyncDisposable
                         Version = greeting.Version;
                         return;
                     case QmpMessage.Event:
-                        // Seen with QEMU 7.2: something happened while the client connected, and the event overtook the greeting.
-                        // Whatever it told, the first look at the guest tells, too.
+                        // In QEMU 7.2, an event can precede the greeting. It is safe to drop, because the first poll reads the guest's full
+                        // state.
                         continue;
                     case QmpMessage.Garbage garbage:
                         throw new QmpSessionException(garbage.Reason);
@@ -235,7 +237,7 @@ public sealed class QmpSession : IAsyncDisposable
                 MonitorTrace.Qmp?.Invoke($"command {id} failed: {error.ErrorClass}: {error.Description}");
                 asked.Reply.TrySetException(new QmpCommandException(asked.Command, error.ErrorClass, error.Description));
                 return true;
-            // An error without an id answers a line QEMU could not read: ours was garbled, nothing after it can be trusted.
+            // An error without an id means that QEMU could not parse a command, so the stream is out of sync.
             case QmpMessage.Error { Id: null } error:
                 End($"QEMU could not read a command: {error.Description}", null);
                 return false;
@@ -243,7 +245,7 @@ public sealed class QmpSession : IAsyncDisposable
                 End(garbage.Reason, null);
                 return false;
             default:
-                return true; // a late reply to a command nobody waits for any more, a second greeting
+                return true; // a late reply to an abandoned command, or a second greeting
         }
     }
 

@@ -16,7 +16,7 @@ public abstract record DiskInput
     /// <summary>BLOCK_IO_ERROR with nospace that stopped the guest, or an io-status of nospace found later.</summary>
     public sealed record NoSpace : DiskInput;
 
-    /// <summary>The guest was continued, by us or by somebody else.</summary>
+    /// <summary>The guest was resumed, by the watch or by another client.</summary>
     public sealed record Resumed : DiskInput;
 
     /// <param name="Request">Number of the request answered, as in <see cref="DiskEffect.AskExtend"/>.</param>
@@ -24,10 +24,10 @@ public abstract record DiskInput
 
     public sealed record Refused(long Request, string Reason) : DiskInput;
 
-    /// <summary>The pause after a refusal is over.</summary>
+    /// <summary>The backoff delay after a refusal has elapsed.</summary>
     public sealed record RetryDue(long Request) : DiskInput;
 
-    /// <summary>Somebody else made the volume larger.</summary>
+    /// <summary>The volume was extended outside this watch.</summary>
     public sealed record Grew(long AllocatedBytes) : DiskInput;
 
     public sealed record ThresholdSet(long OffsetBytes) : DiskInput;
@@ -35,9 +35,11 @@ public abstract record DiskInput
     /// <summary>QEMU refused the threshold.</summary>
     public sealed record ThresholdFailed(string Reason) : DiskInput;
 
-    /// <summary>The slow look.</summary>
+    /// <summary>The result of a periodic poll.</summary>
     /// <param name="HighestBytes">wr_highest_offset of the node: 0 until something was written since it was opened.</param>
-    /// <param name="ArmedBytes">The threshold QEMU has for the node, 0 for none; null when one was set or fired while looking.</param>
+    /// <param name="ArmedBytes">
+    /// The node's threshold in QEMU, or 0 for none; null if it is unknown, or was set or fired during the poll.
+    /// </param>
     public sealed record Polled(long HighestBytes, long? ArmedBytes) : DiskInput;
 
     /// <summary>The session ended, or the node is gone.</summary>

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Monitor.Watermark;
 
-/// <summary>Where one disk stands. Whether its guest is paused for space is told apart from it.</summary>
+/// <summary>The state of a watched disk. Whether its guest is paused for space is tracked separately.</summary>
 public enum DiskPhase
 {
-    /// <summary>Not looked at yet.</summary>
+    /// <summary>The disk's sizes have not been read yet.</summary>
     New,
 
     /// <summary>The threshold is set; nothing to do until QEMU reports it passed.</summary>
@@ -12,21 +12,23 @@ public enum DiskPhase
     /// <summary>An extend is under way.</summary>
     Asked,
 
-    /// <summary>The extend was refused; asked again after a pause. The reason is in the state's detail.</summary>
+    /// <summary>The extend was refused, and will be retried after a delay. The state's detail gives the reason.</summary>
     Refused,
 
-    /// <summary>The larger size is usable; the next threshold is on its way to QEMU.</summary>
+    /// <summary>The larger size is usable, and the next threshold is being set.</summary>
     Extended,
 
-    /// <summary>QEMU refused the threshold; the slow poll watches instead and tries again.</summary>
+    /// <summary>QEMU refused the threshold. The disk is polled instead, and each poll retries it.</summary>
     Unarmed,
 
     /// <summary>At its maximum: no threshold, no extends.</summary>
     Full,
 
-    /// <summary>Writes far behind anything the policy would allocate: a corrupt image, usually. Not extended.</summary>
+    /// <summary>
+    /// A write ended far beyond what the policy would allocate, which usually means a corrupt image. The volume is not extended.
+    /// </summary>
     Implausible,
 
-    /// <summary>QEMU or the node in it is gone; what is shown is the last that was known.</summary>
+    /// <summary>The connection to QEMU or the block node is gone. The values shown are the last known ones.</summary>
     Lost,
 }

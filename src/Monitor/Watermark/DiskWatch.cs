@@ -1,10 +1,10 @@
 namespace OvirtSpm.Monitor.Watermark;
 
 /// <param name="Next">The state after the input.</param>
-/// <param name="Effects">What to do now, begun in this order.</param>
+/// <param name="Effects">The actions to start, in order.</param>
 public readonly record struct DiskStep(DiskWatch Next, IReadOnlyList<DiskEffect> Effects);
 
-/// <summary>One disk of one guest: when its threshold is set, when it asks for space, when its guest may go on. Pure.</summary>
+/// <summary>The pure state machine of one guest disk: decides when to set its threshold, request an extend, and resume the guest.</summary>
 /// <remarks>
 /// <code>
 ///  New ──attached──▶ Quiet ──threshold passed, nospace──▶ Asked ──extended──▶ Extended ──threshold set──▶ Quiet
@@ -21,8 +21,9 @@ public sealed record DiskWatch
     private readonly GrowthRule policy;
     private readonly long implausibleBytes;
 
-    /// <param name="implausibleBytes">How far behind the next target a write may end before the disk is
-    /// <see cref="DiskPhase.Implausible"/>.</param>
+    /// <param name="implausibleBytes">
+    /// How far beyond the next target size a write may end before the disk is <see cref="DiskPhase.Implausible"/>.
+    /// </param>
     public DiskWatch(VolumeKey volume, GrowthRule policy, long implausibleBytes) =>
         (Volume, this.policy, this.implausibleBytes) = (volume, policy, implausibleBytes);
 
@@ -36,26 +37,28 @@ public sealed record DiskWatch
 
     public long HighestBytes { get; private init; }
 
-    /// <summary>What QEMU has, as far as we know; null for none.</summary>
+    /// <summary>The last known threshold in QEMU; null for none.</summary>
     public long? ThresholdBytes { get; private init; }
 
-    /// <summary>The guest stands still because this disk met its end. Known from QEMU's I/O errors only:
-    /// whether a held write waits is read from the device, never through QMP (R16).</summary>
+    /// <summary>
+    /// The guest is paused because this disk ran out of space. This reflects only QEMU's I/O errors: held writes are detected from the
+    /// device, never through QMP (R16).
+    /// </summary>
     public bool Paused { get; private init; }
 
-    /// <summary>Measured outside; only handed to the policy.</summary>
+    /// <summary>Measured by the caller, and passed on to the growth policy.</summary>
     public double BytesPerSecond { get; init; }
 
-    /// <summary>Measured outside; only handed to the policy.</summary>
+    /// <summary>Measured by the caller, and passed on to the growth policy.</summary>
     public double SustainedBytesPerSecond { get; init; }
 
-    /// <summary>Measured outside; only handed to the policy.</summary>
+    /// <summary>Measured by the caller, and passed on to the growth policy.</summary>
     public TimeSpan ExtendLatency { get; init; }
 
-    /// <summary>A write that met the end would find space now.</summary>
+    /// <summary>The guest is not paused on this disk, or the volume has grown since the pause.</summary>
     public bool HasSpace => !Paused || AllocatedBytes > PausedAtBytes;
 
-    /// <summary>Events alone do not cover this disk: look sooner than the slow poll would.</summary>
+    /// <summary>Events alone do not cover this disk, so it needs the short poll interval.</summary>
     public bool NeedsPolling => Attached && (Paused || Phase is DiskPhase.Unarmed or DiskPhase.Extended);
 
     public DiskPhase Phase =>
@@ -68,7 +71,7 @@ public sealed record DiskWatch
         : ThresholdBytes == WantedBytes ? DiskPhase.Quiet
         : DiskPhase.Extended;
 
-    /// <summary>Why the phase is what it is; empty when there is nothing to say.</summary>
+    /// <summary>A readable explanation of the phase; may be empty.</summary>
     public string Detail => Phase switch
     {
         DiskPhase.Refused or DiskPhase.Unarmed or DiskPhase.Lost => Trouble,
@@ -79,7 +82,7 @@ public sealed record DiskWatch
         _ => "",
     };
 
-    /// <summary>Number of the request that waits for its answer; null when none does.</summary>
+    /// <summary>The number of the pending extend request; null if there is none.</summary>
     public long? OpenRequest => Request is Ask.Open ? LastRequest : null;
 
     private long? NominalBytes { get; init; }
@@ -136,7 +139,7 @@ public sealed record DiskWatch
         _ => new(this, []), // late, duplicate, or about a node that is gone
     };
 
-    // R12: only the answer to the request that is open counts.
+    // R12: accept only the reply to the pending request.
     private bool IsOpen(long request) => Request is Ask.Open && request == LastRequest;
 
     private DiskWatch Attach(DiskInput.Attached attached) => this with
@@ -144,9 +147,9 @@ public sealed record DiskWatch
         Attached = true,
         NodeName = attached.NodeName,
         Trouble = Request is Ask.Waiting ? Trouble : "",
-        Paused = false, // a new session reads the pauses anew
+        Paused = false, // the pause state is polled again after attaching
         ResumeAsked = false,
-        // R12: no size goes back, whatever a late reader says.
+        // R12: the allocation never shrinks, even if the reported size is stale.
         AllocatedBytes = Math.Max(AllocatedBytes, attached.Sizes.AllocatedBytes),
         MaximumBytes = Math.Max(attached.Sizes.MaximumBytes, attached.Sizes.AllocatedBytes),
         NominalBytes = attached.Sizes.NominalBytes,
@@ -159,8 +162,8 @@ public sealed record DiskWatch
     {
         Paused = true,
         ResumeAsked = false,
-        // At the maximum no growth will ever clear the pause, and the failed write may have been older than the last growth:
-        // one resume without growth is tried per size, so that such a guest does not stand still for ever.
+        // At the maximum size, no extend will end the pause, but the failed write may predate the last extend. Allow one resume without
+        // growth per size, so that such a guest does not stay paused forever.
         PausedAtBytes = IsFull && TriedFullAtBytes != AllocatedBytes ? AllocatedBytes - 1 : AllocatedBytes,
         TriedFullAtBytes = IsFull ? AllocatedBytes : TriedFullAtBytes,
     };
@@ -175,7 +178,7 @@ public sealed record DiskWatch
     {
         AllocatedBytes = Math.Max(AllocatedBytes, allocatedBytes),
         MaximumBytes = Math.Max(MaximumBytes, allocatedBytes),
-        Request = Request is Ask.Waiting ? Ask.None : Request, // what was refused came another way
+        Request = Request is Ask.Waiting ? Ask.None : Request, // the volume grew despite the refusal
         Failures = 0,
         Trouble = Attached ? "" : Trouble,
     };
@@ -184,11 +187,11 @@ public sealed record DiskWatch
     {
         HighestBytes = Math.Max(HighestBytes, polled.HighestBytes),
         ThresholdBytes = polled.ArmedBytes is { } armed && SettingBytes is null ? armed > 0 ? armed : null : ThresholdBytes,
-        Trouble = Request is Ask.Waiting ? Trouble : "", // a threshold QEMU refused is tried again
-        ResumeAsked = false, // and so is a resume that was not possible then
+        Trouble = Request is Ask.Waiting ? Trouble : "", // retry a threshold that QEMU refused
+        ResumeAsked = false, // retry a resume that was not possible earlier
     };
 
-    /// <summary>The one place where the sizes are weighed: full, implausible, ask, keep the threshold set, resume.</summary>
+    /// <summary>Applies the growth policy, and decides whether to request an extend, set the threshold or resume the guest.</summary>
     private DiskStep Judge()
     {
         if (!Attached)
@@ -208,7 +211,7 @@ public sealed record DiskWatch
             effects.Add(new DiskEffect.AskExtend(next.LastRequest, decision.TargetBytes));
         }
 
-        // Not while growing or implausible: QEMU would report every single write.
+        // Set no threshold while the disk needs to grow or is implausible: it would fire on every write.
         var mayArm = !shouldGrow && !implausible && Trouble.Length == 0;
         var isThresholdOutdated = (SettingBytes ?? ThresholdBytes ?? 0) != (wanted ?? 0);
         if (mayArm && isThresholdOutdated)
@@ -217,7 +220,7 @@ public sealed record DiskWatch
             effects.Add(new DiskEffect.SetThreshold(NodeName, wanted ?? 0));
         }
 
-        // The guest writes the moment it goes on: by then its threshold is set, or the next extend is already asked for.
+        // The guest writes as soon as it resumes, so wait until a pending threshold is set.
         if (next is { Paused: true, HasSpace: true, ResumeAsked: false, SettingBytes: null })
         {
             next = next with { ResumeAsked = true };

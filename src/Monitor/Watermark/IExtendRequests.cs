@@ -1,11 +1,13 @@
 namespace OvirtSpm.Monitor.Watermark;
 
-/// <summary>Port to whoever makes volumes larger (the SPM, and this host's activation).</summary>
+/// <summary>Port: has the SPM extend a volume, and makes the new space usable on this host.</summary>
 public interface IExtendRequests
 {
-    /// <summary>Asks for a volume of at least <paramref name="absoluteBytes"/>. Absolute, so that asking twice grows once.</summary>
-    /// <returns><see cref="ExtendAnswer.Extended"/> only when a write to the new space would succeed on this host now.
-    /// The implementation keeps R12 (epoch, seqno, live table a prefix of the new one).</returns>
+    /// <summary>Requests a size of at least <paramref name="absoluteBytes"/>. The size is absolute, so the request is idempotent.</summary>
+    /// <returns>
+    /// <see cref="ExtendAnswer.Extended"/> only once this host can write to the new space. The implementation enforces R12: it checks epoch
+    /// and seqno, and that the live table is a prefix of the new one.
+    /// </returns>
     ValueTask<ExtendAnswer> AskAsync(VolumeKey volume, long absoluteBytes, CancellationToken stop);
 
     /// <returns>Null when the volume is not active on this host.</returns>
@@ -16,9 +18,9 @@ public abstract record ExtendAnswer
 {
     private ExtendAnswer() { }
 
-    /// <param name="AllocatedBytes">Usable on this host now.</param>
+    /// <param name="AllocatedBytes">The size that is usable on this host.</param>
     public sealed record Extended(long AllocatedBytes) : ExtendAnswer;
 
-    /// <param name="Reason">For people: what failed, why, what to do. The watch asks again with back-off.</param>
+    /// <param name="Reason">Shown to the user: what failed, why, and what to do. The watch retries with backoff.</param>
     public sealed record Refused(string Reason) : ExtendAnswer;
 }

@@ -1,6 +1,9 @@
 namespace OvirtSpm.Monitor.Watermark;
 
-/// <summary>How fast the end of the highest write moves. Up at once, down slowly: asking early costs little, late a pause.</summary>
+/// <summary>
+/// Estimates how fast the highest written offset advances. The estimate rises at once and decays slowly, because an early extend costs
+/// little and a late one pauses the guest.
+/// </summary>
 public sealed class WriteRate(TimeProvider clock)
 {
     private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(5);
@@ -10,7 +13,7 @@ public sealed class WriteRate(TimeProvider clock)
     /// <summary>0 until two positions are known.</summary>
     public double BytesPerSecond { get; private set; }
 
-    /// <param name="timestamp">When it was there, of the same clock.</param>
+    /// <param name="timestamp">When the offset was observed, on this instance's clock.</param>
     public void Observe(long highestBytes, long timestamp)
     {
         if (lastBytes < 0)
