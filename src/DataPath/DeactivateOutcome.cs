@@ -1,14 +1,19 @@
 namespace OvirtSpm.DataPath;
 
-/// <summary>How far a deactivation came.</summary>
+/// <summary>The result of deactivating a volume.</summary>
 public abstract record DeactivateOutcome
 {
-    /// <summary>R8: every write issued for the volume has returned; its extents may be given away as far as this host goes.</summary>
+    /// <summary>
+    /// R8: all of this host's writes to the volume have completed, so it does not prevent the extents from being reallocated.
+    /// </summary>
     public sealed record Returned : DeactivateOutcome;
 
-    /// <summary>Somebody on this host has it open, and it stays as it is.</summary>
+    /// <summary>A process on this host has the volume open, so it stays active.</summary>
     public sealed record Open : DeactivateOutcome;
 
-    /// <summary>Some writes are stuck in the kernel. Nothing new begins; the activation map must keep naming the volume until <paramref name="AllReturned"/>.</summary>
+    /// <summary>
+    /// Some writes are stuck in the kernel. No new I/O starts, but the volume must stay in the activation map until
+    /// <paramref name="AllReturned"/> completes.
+    /// </summary>
     public sealed record StillWriting(int Writes, Task AllReturned) : DeactivateOutcome;
 }

@@ -2,21 +2,21 @@ using System.Diagnostics.Metrics;
 
 namespace OvirtSpm.DataPath;
 
-/// <summary>The instruments of a node's exports. Tags are words out of small sets, never a volume's name.</summary>
+/// <summary>The metrics of a node's exports. Tag values come from small fixed sets, and never name a volume.</summary>
 public sealed class ExportMetrics
 {
     static readonly double[] HoldSeconds = [0.001, 0.002, 0.003, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20];
 
     static readonly RequestKind[] Kinds = Enum.GetValues<RequestKind>();
 
-    // Summed here and observed: each request of a guest counts, and a counter would search for its series each time.
+    // Plain sums behind observable counters: an ordinary counter would look up its series for every guest request.
     readonly long[] requests = new long[Kinds.Length], bytes = new long[Kinds.Length];
     readonly Counter<long> failures;
     readonly Counter<long> heldWrites;
     readonly Histogram<double> holds;
     double longestHoldSeconds;
 
-    /// <param name="meter">The node's own; its name is <c>ovirt-spm</c>.</param>
+    /// <param name="meter">The node's meter, <c>ovirt-spm</c>.</param>
     public ExportMetrics(Meter meter)
     {
         meter.CreateObservableCounter("spm_nbd_requests_total", () => Sums(requests, Kinds), null, "Guest requests, by kind.");
@@ -30,7 +30,7 @@ public sealed class ExportMetrics
         meter.CreateObservableGauge("spm_nbd_longest_hold_seconds", () => LongestHold.TotalSeconds, "s",
             "The longest time a write was held since the node started.");
 
-        // Prometheus sees no increase in a series that begins with its first event.
+        // Start each series at zero: otherwise Prometheus sees no increase for the first event.
         Begin(failures, "error", [.. Enum.GetValues<NbdError>().Where(error => error != NbdError.None).Select(error => error.ToString())]);
         Begin(heldWrites, "outcome", "grown", "limit", "full", "deactivated", "gone");
     }

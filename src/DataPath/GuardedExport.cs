@@ -1,6 +1,6 @@
 namespace OvirtSpm.DataPath;
 
-/// <summary>An export that asks before every change (R13): for data written on behalf of the pool, not of a guest.</summary>
+/// <summary>An export that calls <c>mayWrite</c> before every modification (R13). It is for the pool's own writes, not a guest's.</summary>
 sealed class GuardedExport(INbdExport inner, Func<bool> mayWrite) : INbdExport
 {
     const long StepBytes = 32L << 20;
@@ -18,7 +18,9 @@ sealed class GuardedExport(INbdExport inner, Func<bool> mayWrite) : INbdExport
     public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone) =>
         mayWrite() ? inner.WriteAsync(offsetBytes, data, fua, gone) : Refused;
 
-    /// <remarks>One request may be of 4 GiB, which takes minutes where the storage cannot zero by itself: it is asked before each step.</remarks>
+    /// <remarks>
+    /// A request can cover 4 GiB, which takes minutes if the storage cannot offload zeroing, so each 32 MiB step is checked.
+    /// </remarks>
     public async ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone)
     {
         for (var done = 0L; done < lengthBytes; done += StepBytes)

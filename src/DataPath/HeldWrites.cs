@@ -2,10 +2,10 @@ using OvirtSpm.Contracts;
 
 namespace OvirtSpm.DataPath;
 
-/// <summary>The writes of one volume that wait for it to grow, and the one question to the SPM they share.</summary>
+/// <summary>The writes that are waiting for one volume to be extended. They share a single request to the SPM.</summary>
 /// <remarks>
-/// They fail together when the first reaches the hold limit: that failure pauses the guest, and QEMU answers nobody until the others
-/// have ended, too.
+/// All of them fail when the first reaches the hold limit: that failure pauses the guest, and QEMU is unresponsive until the others have
+/// completed.
 /// </remarks>
 internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions options, TimeProvider clock, ExportMetrics? metrics)
 {
@@ -29,14 +29,17 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
     }
 
     /// <summary>Waits until the volume has <paramref name="endBytes"/>.</summary>
-    /// <returns>None: go on. NoSpace: the limit passed or the pool is full. ShuttingDown: the volume is being deactivated.</returns>
+    /// <returns>
+    /// None if the write may proceed; NoSpace if the hold limit expired or the pool is full; ShuttingDown if the volume is being
+    /// deactivated.
+    /// </returns>
     public async ValueTask<NbdError> WaitAsync(long endBytes, CancellationToken gone)
     {
         var waiter = new Waiter(endBytes);
         var ask = false;
         lock (guard)
         {
-            // The table may have grown between the caller's look and this line; nobody would wake us again.
+            // The table may have grown since the caller checked it, in which case no wakeup would follow.
             if (endBytes <= allocatedBytes)
             {
                 return NbdError.None;
@@ -65,9 +68,9 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
         }
 
         var outcome = "gone";
-        // The waiter itself is awaited: WaitAsync on it would go on by a thread of its own choosing, which no simulation can replay.
+        // Cancel the waiter directly: Task.WaitAsync would continue on an arbitrary thread, which the simulation cannot replay.
         using var left = gone.Register(() => waiter.Done.TrySetCanceled(gone));
-        // R31: well before the guest's own patience ends.
+        // R31: fail well before the guest's own I/O timeout.
         using var limit = clock.CreateTimer(_ => Expire(waiter), null, options.HoldLimit, Timeout.InfiniteTimeSpan);
         try
         {
@@ -86,7 +89,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
         }
     }
 
-    /// <summary>The table has been swapped already: whoever is let go finds its extents.</summary>
+    /// <summary>Releases the writes that fit the new size. The caller must already have switched to the new table.</summary>
     public void Grown(long bytes)
     {
         lock (guard)
@@ -97,7 +100,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
         }
     }
 
-    /// <summary>Nothing of what waits was issued; it all ends now.</summary>
+    /// <summary>Fails all held writes. None of them has been issued to the device.</summary>
     public void Close()
     {
         lock (guard)
@@ -138,7 +141,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
                 satisfied = allocatedBytes >= wanted;
             }
 
-            // What arrived meanwhile and wants more is asked for at once; what was refused or not yet loaded, a little later.
+            // Request more at once for writes that arrived meanwhile, but delay a retry after a refusal or an unloaded table.
             if (!satisfied && answer != GrowthAnswer.PoolFull)
             {
                 try
@@ -156,13 +159,13 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
     {
         try
         {
-            // An SPM that never answers must not stop later writes from asking.
+            // An SPM that never replies must not block the requests of later writes.
             return await growth.AskAsync(wanted, stop.Token).WaitAsync(options.HoldLimit, clock, stop.Token);
         }
         catch (Exception failed)
         {
             Defects.Note(failed, "an extend for held writes");
-            // Whatever it was, the writes still wait and the limit still ends them; whoever answers logs its own failures.
+            // The writes stay held until the hold limit. The implementation of the port logs its own failures.
             return GrowthAnswer.Later;
         }
     }
@@ -193,7 +196,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
     {
         public long EndBytes { get; } = endBytes;
 
-        /// <summary>Null: the limit passed.</summary>
+        /// <summary>The result is null if the hold limit expired.</summary>
         public TaskCompletionSource<NbdError?> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

@@ -4,25 +4,25 @@ namespace OvirtSpm.DataPath;
 public interface IGrowthRequests
 {
     /// <summary>Called when a guest's write waits past the end. At most one call per volume is open at a time.</summary>
-    /// <param name="absoluteBytesWanted">The volume must have at least these bytes for every write that waits now.</param>
+    /// <param name="absoluteBytesWanted">The minimum size that covers all currently held writes.</param>
     /// <param name="stop">Cancelled when the volume is deactivated.</param>
-    /// <returns>After <see cref="GrowthAnswer.Granted"/> the export's table has been grown by whoever answers.</returns>
+    /// <returns><see cref="GrowthAnswer.Granted"/> only after the implementation has grown the export's table.</returns>
     Task<GrowthAnswer> AskAsync(long absoluteBytesWanted, CancellationToken stop);
 }
 
-/// <summary>What the SPM said. An exception counts as <see cref="Later"/>.</summary>
+/// <summary>The outcome of an extend request. An exception is treated as <see cref="Later"/>.</summary>
 public enum GrowthAnswer
 {
     Granted,
 
-    /// <summary>No SPM, no answer, or not now: asked again until the held writes reach their limit.</summary>
+    /// <summary>There is no SPM, no reply, or a temporary refusal. The request is retried until the hold limit expires.</summary>
     Later,
 
     /// <summary>There is no space: held writes fail at once, so that the guest pauses instead of hanging.</summary>
     PoolFull,
 }
 
-/// <summary>For callers that have a function instead of an object.</summary>
+/// <summary>Adapts a delegate to <see cref="IGrowthRequests"/>.</summary>
 public sealed class GrowthCallback(Func<long, CancellationToken, Task<GrowthAnswer>> ask) : IGrowthRequests
 {
     public Task<GrowthAnswer> AskAsync(long absoluteBytesWanted, CancellationToken stop) => ask(absoluteBytesWanted, stop);

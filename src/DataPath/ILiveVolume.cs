@@ -1,27 +1,29 @@
 namespace OvirtSpm.DataPath;
 
-/// <summary>An active volume, however its guests reach it: served by this process, or mapped by the kernel.</summary>
+/// <summary>An active volume on either data path: served over NBD by this process, or mapped by device-mapper.</summary>
 interface ILiveVolume
 {
-    /// <summary>The live layout.</summary>
+    /// <summary>The segment table in use.</summary>
     SegmentTable Table { get; }
 
-    /// <summary>How far guests may write now.</summary>
+    /// <summary>The offset up to which guests can write without an extend.</summary>
     long AllocatedBytes { get; }
 
-    /// <summary>What it has beyond <see cref="AllocatedBytes"/> once it grows: kept for writes that wait when there is no answer (R15).</summary>
+    /// <summary>
+    /// The space that an extend must add beyond <see cref="AllocatedBytes"/>. It receives held writes if no further extend comes (R15).
+    /// </summary>
     long ReserveBytes { get; }
 
-    /// <summary>The most it may become.</summary>
+    /// <summary>The maximum size to which the volume may be extended.</summary>
     long SizeBytes { get; }
 
-    /// <summary>It is being deactivated, or was.</summary>
+    /// <summary>Deactivation has started or completed.</summary>
     bool IsClosed { get; }
 
-    /// <summary>Writes waiting for space now.</summary>
+    /// <summary>The number of writes that are currently held.</summary>
     int HeldWrites { get; }
 
-    /// <summary>Its guests go on when this process ends.</summary>
+    /// <summary>Guest I/O continues after this process exits.</summary>
     bool OutlivesNode { get; }
 
     /// <summary>The largest size that it can take on while a guest has it open.</summary>
@@ -30,27 +32,27 @@ interface ILiveVolume
     /// <summary>A write has failed for lack of space, and its guest does not seem to have repeated it successfully.</summary>
     bool IsOutOfSpace => false;
 
-    /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
+    /// <summary>R12: loads a larger table, unless it is stale or would remap data of the live one.</summary>
     Task<GrowOutcome> GrowAsync(SegmentTable next);
 
     /// <summary>R43: loads a table of the same length whose extents have the same contents.</summary>
-    /// <returns>False: the volume accepts writes, and keeps its table.</returns>
+    /// <returns>False if the volume is writable; it then keeps its table.</returns>
     Task<bool> RelocateAsync(SegmentTable next);
 
-    /// <summary>Changes below a guest whether it takes writes, and the most it may become. Asked again, nothing happens.</summary>
-    /// <exception cref="IOException">It is not done; ask again.</exception>
+    /// <summary>Changes the access mode and the maximum size while a guest may have the volume open. Idempotent.</summary>
+    /// <exception cref="IOException">The change is incomplete; the caller must retry.</exception>
     Task TurnAsync(bool readOnly, long maximumBytes);
 
     /// <summary>G4: holds every write until <see cref="TurnAsync"/> allows writing. Repeating it changes nothing.</summary>
     /// <param name="current">Reads the present layout, which the writing host may extend.</param>
     /// <param name="holdsReads">Reads wait, too: a QEMU that is resumed must not cache what another host still changes.</param>
-    /// <returns>False: this kind of device cannot hold requests.</returns>
+    /// <returns>False if this kind of device cannot hold requests.</returns>
     Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads);
 
-    /// <summary>Nothing new begins, and what was begun has returned; refused for a map that somebody has open.</summary>
-    /// <param name="limit">How long to wait; the outcome says honestly whether that was enough.</param>
+    /// <summary>Rejects new I/O and waits for the writes in flight. A device-mapper device that is open stays active.</summary>
+    /// <param name="limit">How long to wait; the outcome reports any writes that are still in flight.</param>
     Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit);
 
-    /// <summary>As <see cref="DeactivateAsync"/>, whoever has it open: from now on every request fails.</summary>
+    /// <summary>Like <see cref="DeactivateAsync"/>, but even if the volume is open. All later requests fail.</summary>
     Task<DeactivateOutcome> CutOffAsync(TimeSpan limit);
 }

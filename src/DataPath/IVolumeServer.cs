@@ -3,10 +3,10 @@ namespace OvirtSpm.DataPath;
 /// <summary>Port: serves exports to QEMU on Unix sockets.</summary>
 interface IVolumeServer
 {
-    /// <summary>Listens on a new socket, mode 0600; a stale one of an earlier life is replaced.</summary>
+    /// <summary>Listens on a new socket with mode 0600, replacing a stale socket of a previous node process.</summary>
     IServedVolume Serve(string socketPath, INbdExport export);
 
-    /// <summary>A program that had this socket open in an earlier life still runs.</summary>
+    /// <summary>Whether a program that was connected to this socket before the node restarted is still running.</summary>
     bool IsAwaited(string socketPath) => false;
 }
 
@@ -14,10 +14,10 @@ interface IServedVolume : IAsyncDisposable
 {
     string SocketPath { get; }
 
-    /// <summary>Does this path lead to it?</summary>
+    /// <summary>Whether the path refers to this volume's socket or device.</summary>
     bool IsAt(string path) => path == SocketPath;
 
-    /// <summary>Programs that have it open, for people; none where the kernel knows them and refuses by itself.</summary>
-    /// <param name="patience">How long to wait for those that are just about to end.</param>
+    /// <summary>Describes the programs that have the volume open, for error messages; empty if there are none.</summary>
+    /// <param name="patience">How long to wait for clients that are about to disconnect.</param>
     Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => Task.FromResult<IReadOnlyList<string>>([]);
 }

@@ -1,10 +1,10 @@
 namespace OvirtSpm.DataPath;
 
-/// <summary>Counts what has been given to devices and has not come back. Once closed, nothing more begins.</summary>
+/// <summary>Counts the writes in flight on the devices. After <see cref="Close"/>, no further write can start.</summary>
 internal sealed class IssuedWrites
 {
     readonly Lock guard = new();
-    // Completed outside the lock, and where the last write ends: a thread of its own could not be replayed by a simulation.
+    // Completed outside the lock, because continuations run inline: the simulation could not replay a switch to another thread.
     readonly TaskCompletionSource drained = new();
     int count;
     bool closed;
@@ -43,7 +43,7 @@ internal sealed class IssuedWrites
         }
     }
 
-    /// <returns>Completes when the last one has returned.</returns>
+    /// <returns>A task that completes when no write is in flight.</returns>
     public Task Close()
     {
         bool none;

@@ -1,7 +1,7 @@
 namespace OvirtSpm.DataPath;
 
-/// <summary>What a request does to a range of a volume, piece by piece.</summary>
-/// <param name="Data">Of a write.</param>
+/// <summary>A write, zeroing or discard of a volume range, which is issued one segment at a time.</summary>
+/// <param name="Data">The payload of a write; empty otherwise.</param>
 internal readonly record struct RangeChange(RangeChange.Verb Does, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
 {
     public enum Verb
@@ -13,7 +13,7 @@ internal readonly record struct RangeChange(RangeChange.Verb Does, long OffsetBy
         Discard,
     }
 
-    /// <param name="doneBytes">Of the range, before this piece.</param>
+    /// <param name="doneBytes">The piece's offset within the range.</param>
     public ValueTask Begin(VolumeSegment piece, long doneBytes) => Does switch
     {
         Verb.Write => piece.Device.WriteAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
@@ -22,6 +22,6 @@ internal readonly record struct RangeChange(RangeChange.Verb Does, long OffsetBy
         _ => piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: Does == Verb.ZeroPunch),
     };
 
-    /// <summary>For a fence, which asks and issues in one.</summary>
+    /// <summary>Wraps <see cref="Begin"/> in a delegate for a fence, which checks the deadline and issues the I/O in one step.</summary>
     public static Func<ValueTask> Beginning(RangeChange change, VolumeSegment piece, long doneBytes) => () => change.Begin(piece, doneBytes);
 }

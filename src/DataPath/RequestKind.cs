@@ -1,6 +1,6 @@
 namespace OvirtSpm.DataPath;
 
-/// <summary>As requests are counted. The label of a metric is the name in small letters.</summary>
+/// <summary>The request kinds in metrics. The label is the name in lower case.</summary>
 internal enum RequestKind
 {
     Read,

@@ -12,13 +12,13 @@ public sealed partial class VolumeExport
 
     bool INbdExport.ReadOnly => !mayTurn;
 
-    // QEMU aborts when it reads beyond the size that it was told.
+    // QEMU aborts if it reads beyond the size that was advertised to it.
     long ILiveVolume.AddressableBytes => options.AnnouncedBytes;
 
     long AnnouncedBytes => Math.Max(SizeBytes, mayTurn ? options.AnnouncedBytes : 0);
 
-    /// <summary>G4: another host writes it, and its guest is about to come here. Writes wait until this host may write.</summary>
-    /// <param name="current">Reads where the volume lies by now: the other host makes it grow.</param>
+    /// <summary>G4: holds writes during a migration, until this host becomes the volume's writer.</summary>
+    /// <param name="current">Reads the volume's current layout, which the writing host may extend.</param>
     public void StandBy(Func<Task<SegmentTable>> current) => (standby, mayTurn) = (standby ?? new Standby(current), true);
 
     Task<bool> ILiveVolume.StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads)
@@ -39,7 +39,7 @@ public sealed partial class VolumeExport
         }
         else if (issued.Count > 0 || await FlushAsync(CancellationToken.None) != NbdError.None)
         {
-            // R8: the entry for writing stays.
+            // R8: fail, so that the caller keeps the write entry in the activation map.
             throw new IOException($"writes to volume {Name} are still in flight on the device.");
         }
     }
@@ -49,7 +49,7 @@ public sealed partial class VolumeExport
     async Task AwaitTurnAsync(Standby waiting, CancellationToken gone)
     {
         Interlocked.Increment(ref awaitingTurn);
-        // No limit: a QEMU that gets an error while it opens an image throws that disk away.
+        // There is no timeout, because QEMU drops a disk that returns an error while it opens the image.
         await waiting.Turned.Task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Interlocked.Decrement(ref awaitingTurn);
     }

@@ -3,15 +3,15 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace OvirtSpm.DataPath;
 
-/// <summary>An active volume as a disk: straight from its extents, growing while it is written.</summary>
+/// <summary>Serves an active volume over NBD directly from its extents, and has it extended on demand.</summary>
 /// <remarks>
-/// The disk is as large as the volume may become. Behind the allocated end reads give zeros, trims do nothing, and writes wait
-/// until the volume has grown (at most <see cref="VolumeExportOptions.HoldLimit"/>). What newly allocated extents contain is
-/// whatever was there before: an image format on top must not take unwritten space for zeros after it has grown.
+/// The export is at least as large as the volume's maximum size. Beyond the allocated end, reads return zeros, trims do nothing, and writes
+/// wait for an extend for up to <see cref="VolumeExportOptions.HoldLimit"/>. New extents are not zeroed, so the image format must not
+/// assume that unwritten space still reads as zeros after an extend.
 /// </remarks>
 public sealed partial class VolumeExport : INbdExport, ILiveVolume
 {
-    // R13: no single call to the device is longer than this, so that deactivation is not held up by one request.
+    // R13: no single write, zeroing or discard on the device is larger than this; the fence is checked between steps.
     const long StepBytes = 32L << 20;
 
     readonly VolumeExportOptions options;
@@ -66,13 +66,13 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     public long AllocatedBytes => table.AllocatedBytes;
 
-    /// <summary>It is being deactivated, or was.</summary>
+    /// <summary>Deactivation has started or completed.</summary>
     public bool IsClosed => closed;
 
-    /// <summary>Writes waiting for space now.</summary>
+    /// <summary>The number of requests that are waiting for space, or for this host to become the writer (G4).</summary>
     public int HeldWrites => held.Count + awaitingTurn;
 
-    /// <summary>Writes given to the device that have not returned.</summary>
+    /// <summary>The number of writes in flight on the device.</summary>
     public int OutstandingWrites => issued.Count;
 
     public bool IsOutOfSpace => refusedAtBytes >= 0 && !readOnly;
@@ -94,7 +94,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     Task<DeactivateOutcome> ILiveVolume.CutOffAsync(TimeSpan limit) => DeactivateAsync(limit);
 
-    /// <summary>R12: loads a larger table, unless it could send bytes elsewhere than the live one.</summary>
+    /// <summary>R12: loads a larger table, unless it is stale or would remap data of the live one.</summary>
     public GrowOutcome Grow(SegmentTable next)
     {
         lock (guard)
@@ -151,7 +151,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         }
         catch (Exception problem) when (problem is IOException or ObjectDisposedException && !live.IsPrefixOf(table))
         {
-            // Repeated below.
+            // The extents were relocated; the read is retried below.
         }
         catch (IOException problem)
         {
@@ -188,7 +188,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         if (flags.HasFlag(NbdCommandFlags.FastZero)
             && (end > table.AllocatedBytes || table.Locate(offsetBytes, lengthBytes).Any(piece => !piece.Device.ZeroIsFast)))
         {
-            // Not an error of the guest's: the client tries without the flag, or writes what it has to write anyway.
+            // Not counted as an error: the client retries without the flag, or writes the data itself.
             return NbdError.NotSupported;
         }
 
@@ -224,7 +224,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         metrics?.Requested(RequestKind.Flush, 0);
         try
         {
-            // C7: what is held has not been answered, so it is none of this flush's business.
+            // C7: held writes have not been acknowledged, so the flush does not wait for them.
             foreach (var device in table.Devices)
             {
                 await device.FlushAsync();
@@ -256,8 +256,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         return extents;
     }
 
-    /// <summary>Ends every held write (none of them was issued), begins nothing new, and waits for the device.</summary>
-    /// <param name="limit">How long to wait; the outcome says honestly whether that was enough.</param>
+    /// <summary>Fails the writes that are waiting for space, rejects new requests, and waits for the writes in flight.</summary>
+    /// <param name="limit">How long to wait; the outcome reports any writes that are still in flight.</param>
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
     {
         lock (guard)
@@ -304,7 +304,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         {
             if (readOnly)
             {
-                // It turned while this write waited for space.
+                // The volume became read-only while this write was waiting for space.
                 return Answer(NbdError.NotPermitted);
             }
             if (refusedAtBytes >= 0 && change.OffsetBytes + change.LengthBytes > refusedAtBytes)
@@ -316,7 +316,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             {
                 var piece = live.FirstPiece(change.OffsetBytes + done, change.LengthBytes - done);
                 piece = piece.LengthBytes > StepBytes ? piece with { LengthBytes = StepBytes } : piece;
-                // The client sends it again after reconnecting: an old copy that lands later would undo what came after.
+                // A disconnected client resends the write after reconnecting, and this copy could land late and overwrite newer data.
                 gone.ThrowIfCancellationRequested();
                 if (!live.Contains(piece))
                 {
@@ -324,7 +324,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
                         + "is outside the volume. Nothing was written there.");
                 }
 
-                // Asked here, not when the request came: it may have waited for space, or for the step before, beyond the deadline.
+                // Check the fence for each piece: the deadline may have passed while the request waited for space or for the previous
+                // piece.
                 if (options.Issue is not { } issue)
                 {
                     await change.Begin(piece, done);

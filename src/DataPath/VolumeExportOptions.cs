@@ -1,30 +1,44 @@
 namespace OvirtSpm.DataPath;
 
 /// <summary>How one volume is served.</summary>
-/// <param name="Name">Export name, and the tag in messages: the volume's uuid.</param>
-/// <param name="MaximumBytes">The most that may be written; whole sectors.</param>
+/// <param name="Name">The volume's UUID, used as the export name and in messages.</param>
+/// <param name="MaximumBytes">The offset up to which clients may write; a multiple of the sector size.</param>
 public sealed record VolumeExportOptions(string Name, long MaximumBytes)
 {
     public bool ReadOnly { get; init; }
 
-    /// <summary>Clients are told that they may write, also while writes are refused: QEMU never writes to what was read-only when it connected.</summary>
+    /// <summary>
+    /// Advertise the export as writable even while it rejects writes, because QEMU never writes to one that was read-only when it
+    /// connected.
+    /// </summary>
     public bool MayTurn { get; init; }
 
-    /// <summary>Clients are told at least this size: QEMU keeps the one that it connected with, and a disk may be resized below its guest.</summary>
+    /// <summary>
+    /// The minimum size that a writable export advertises. QEMU keeps the size that it connected with, and the disk may be resized live.
+    /// </summary>
     public long AnnouncedBytes { get; init; }
 
-    /// <summary>R31: no write waits longer than this for space. Below 30 s: then Linux gives up a command of a SATA or IDE disk, and QEMU stands still until it returns.</summary>
+    /// <summary>
+    /// R31: how long a write may wait for space. Keep it below 30 s, when Linux times out a SATA or IDE command and QEMU blocks until that
+    /// command completes.
+    /// </summary>
     public TimeSpan HoldLimit { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>Between two asks while the answer is <see cref="GrowthAnswer.Later"/>.</summary>
+    /// <summary>The delay before an extend request is retried after <see cref="GrowthAnswer.Later"/>.</summary>
     public TimeSpan AskAgainAfter { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long a full pool is remembered: writes in this time fail without asking again.</summary>
+    /// <summary>
+    /// How long writes beyond the end fail at once, without a new request, after the pool was full or the hold limit expired.
+    /// </summary>
     public TimeSpan PoolFullMemory { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Asks whether a change may be issued and issues it, in one; null when it may not be any more. Without it everything may.</summary>
+    /// <summary>
+    /// Checks the fence and issues a write in one step; returns null if the fence is closed. If unset, writes are not fenced.
+    /// </summary>
     public Func<Func<ValueTask>, ValueTask?>? Issue { get; init; }
 
-    /// <summary>Pass trims on to the storage. Off: on a LUN shared by hosts a late discard is a late write.</summary>
+    /// <summary>
+    /// Pass trims on to the storage. Off by default, because on a shared LUN a late discard is as harmful as a late write.
+    /// </summary>
     public bool PassTrims { get; init; }
 }

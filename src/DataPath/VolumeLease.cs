@@ -7,13 +7,14 @@ using OvirtSpm.Leases.Resource;
 
 namespace OvirtSpm.DataPath;
 
-/// <summary>A volume's own lease, where oVirt has it, held under this node's host id while the volume is active here.</summary>
+/// <summary>The lease of an exclusively active volume. It is stored at oVirt's location, and held under this node's host id.</summary>
 /// <remarks>
-/// Held exactly like the SPM's: the fence is asked with each write and closes with T/2 of the deadline left; the timer and the watchdog are armed
-/// until it is closed and every write has returned (R21, R25). So what is promised of metadata is promised of the volume's content.
-/// Other volumes are written on without a host id (R12). This one is not: after the deadline its lease may be sanlock's, which knows no activation map.
-/// Taken and given back only while the activation map names the volume: without an entry its slot, and with it the lease's place, may become
-/// another volume's at any moment (R10).
+/// It protects the volume's data as the SPM lease protects the metadata: every write checks a fence that closes T/2 before the deadline,
+/// and the kill timer and the watchdog stay armed until the fence is closed and all writes have completed (R21, R25).
+/// Other volumes stay writable when the host id is lost (R12). This one does not, because after the deadline its lease may pass to sanlock,
+/// which ignores activation maps.
+/// Acquire and release the lease only while the activation map lists the volume. Otherwise its slot, which determines the lease's location,
+/// may be reassigned at any time (R10).
 /// </remarks>
 sealed class VolumeLease
 {
@@ -25,7 +26,7 @@ sealed class VolumeLease
     VolumeLease(ResourceLease lease, PoolFence fence, Membership membership, TimeProvider clock) =>
         (this.lease, this.fence, this.membership, this.clock) = (lease, fence, membership, clock);
 
-    /// <exception cref="Refusal">Somebody holds it, or it cannot be taken.</exception>
+    /// <exception cref="Refusal">Another host holds the lease, or it cannot be acquired.</exception>
     public static async Task<VolumeLease> TakeAsync(
         IControlArea domain, Membership membership, VolumeInfo volume, int slot, TimeProvider clock)
     {
@@ -33,7 +34,7 @@ sealed class VolumeLease
         var outcome = await lease.AcquireAsync(new AcquireOptions(), CancellationToken.None);
         if (outcome is AcquireOutcome.Unknown)
         {
-            // R27: acquiring again gives the answer; an owner that does not know it would keep everybody out.
+            // R27: a second attempt resolves an unknown outcome. A host that owned the lease unknowingly would lock out all others.
             outcome = await lease.AcquireAsync(new AcquireOptions(), CancellationToken.None);
         }
         if (outcome is not AcquireOutcome.Acquired { LeaseVersion: var version })
@@ -50,10 +51,12 @@ sealed class VolumeLease
         return taken;
     }
 
-    /// <summary>This host held it when its last life ended, and did not give it back.</summary>
-    /// <remarks>Read from this host's own vote on the LUN, and kept nowhere else: a node killed with <c>kill -9</c> must not serve the volume again without the lease.</remarks>
-    /// <returns>Null when what stands there cannot be believed.</returns>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Whether the previous node process on this host exited without releasing the lease.</summary>
+    /// <remarks>
+    /// The only record is this host's vote on the LUN. After <c>kill -9</c>, the node must not serve the volume again without the lease.
+    /// </remarks>
+    /// <returns>Null if the vote sector is corrupt.</returns>
+    /// <exception cref="IOException">The vote sector cannot be read.</exception>
     public static async Task<bool?> WasHeldAsync(IControlArea domain, int slot, int hostId)
     {
         var sector = new byte[domain.SectorSize];
@@ -61,25 +64,27 @@ sealed class VolumeLease
         return BallotBlock.TryParse(sector, out var vote) != RecordError.None ? null : vote.Value.HostId == (ulong)hostId && !vote.IsReleased;
     }
 
-    /// <summary>Asks and issues in one; null when nothing may be written any more.</summary>
+    /// <summary>Checks the fence and issues the write in one step. Returns null if the fence is closed.</summary>
     public ValueTask? Issue(Func<ValueTask> write) => fence.Issue(write);
 
-    /// <summary>Completes when nothing may be written any more: the deadline came near, or the lease was ended.</summary>
+    /// <summary>
+    /// Completes when the fence stops admitting writes, because the deadline is near or <see cref="EndAsync"/> was called.
+    /// </summary>
     public async Task LapsedAsync()
     {
         while (fence.MayWrite())
         {
             await Pause.ForAsync(membership.Timing.IoTimeout / 8, clock, CancellationToken.None);
         }
-        // One way: a renewal that comes late after all must not let one half of the guest's writes through.
+        // Close the fence for good, so that a late renewal cannot admit some of the guest's writes after others have failed.
         fence.Close("the host id lease expired");
     }
 
-    /// <summary>Nothing is written under it any more; what was armed for it is disarmed when every write has returned.</summary>
+    /// <summary>Closes the fence, and stops guarding it with the kill timer and the watchdog once all writes have completed.</summary>
     public Task EndAsync(Func<Task> writesReturned) => membership.Guard.EndAsync(fence, writesReturned);
 
-    /// <summary>Gives it back. Every write has returned (R8), and the activation map still names the volume.</summary>
-    /// <returns>Why it has to be tried again; null when it is given back, or not this host's any more.</returns>
+    /// <summary>Releases the lease. All writes must have completed (R8), and the activation map must still list the volume.</summary>
+    /// <returns>Why the release must be retried; null if the lease is released or has been lost.</returns>
     public async Task<string?> ReleaseAsync()
     {
         await EndAsync(() => Task.CompletedTask);

@@ -18,7 +18,7 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
 
     public string Machine => (string?)Root.Element("os")?.Element("type")?.Attribute("machine") ?? "";
 
-    /// <exception cref="Refusal">It is no domain.</exception>
+    /// <exception cref="Refusal">The text is not the XML of a libvirt domain.</exception>
     public static DomainXml Parse(string xml)
     {
         try
@@ -48,7 +48,7 @@ sealed class DomainDisk(XElement element)
 
     public bool ReadOnly => IsCdrom || element.Element("readonly") is not null;
 
-    /// <summary>The top first; empty for a drive without a medium.</summary>
+    /// <summary>The backing chain, top first; empty for a drive without a medium.</summary>
     public IReadOnlyList<DomainLayer> Layers => field ??= [.. Images().Select(DomainLayer.Of).TakeWhile(layer => layer.Path.Length > 0)];
 
     /// <summary>An empty <c>backingStore</c> tells libvirt that nothing is below the last layer, whatever its header says.</summary>
@@ -74,7 +74,7 @@ sealed class DomainDisk(XElement element)
 
 /// <summary>One image of a disk's chain.</summary>
 /// <param name="Type"><c>file</c>, <c>block</c>, <c>network</c> or <c>volume</c>.</param>
-/// <param name="Path">Of the file, device or socket; <c>POOL/NAME</c> for a volume of a libvirt pool.</param>
+/// <param name="Path">The path of the file, device or socket; <c>POOL/NAME</c> for a volume of a libvirt pool.</param>
 /// <param name="Index">Identifies the image while the domain runs.</param>
 sealed record DomainLayer(string Type, string Format, string Path, string? Index)
 {

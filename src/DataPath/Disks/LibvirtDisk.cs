@@ -9,7 +9,7 @@ namespace OvirtSpm.DataPath.Disks;
 /// </remarks>
 static class LibvirtDisk
 {
-    /// <summary>A comment for whoever pastes the element. It may not have two hyphens in a row.</summary>
+    /// <summary>An XML comment for the user who pastes the element. XML forbids two consecutive hyphens inside it.</summary>
     public const string MonitorAdvice = """
         <!-- This element is for a guest that you manage by hand. After 'spm guest attach' instead, libvirt needs no further commands.
              The node needs a QMP socket of its own to extend disks early, and for snapshots, merges, resizes, moves and backups
@@ -23,7 +23,7 @@ static class LibvirtDisk
              Without the socket a disk grows only when a write waits at its end, and nobody continues a guest that paused. -->
         """;
 
-    /// <param name="disk">Leaf first.</param>
+    /// <param name="disk">The disk's layers, top first.</param>
     public static string Xml(IReadOnlyList<DiskLayer> disk) => Element(disk).ToString().ReplaceLineEndings("\n");
 
     /// <inheritdoc cref="Xml"/>

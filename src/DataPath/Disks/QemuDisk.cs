@@ -3,35 +3,34 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.DataPath.Disks;
 
-/// <summary>A disk as options of QEMU: every volume of its chain, each with the driver of its image.</summary>
+/// <summary>Generates the QEMU options for a disk, naming every volume of its chain and its format explicitly.</summary>
 /// <remarks>
-/// Written as <c>key=value</c>, because JSON needs quotes: a shell removes them from a line that is pasted, and leaves them in what
-/// <c>$(…)</c> puts there. The one thing that this form cannot say is that an image has no other one below it. <c>VolumeHeader</c> has seen
-/// that the base names none.
+/// The options use <c>key=value</c> syntax, because JSON needs quotes, which a shell strips from a pasted line but not from the output of
+/// <c>$(…)</c>. That syntax cannot express "no backing file", so <c>VolumeHeader</c> verifies that the base image names none.
 /// </remarks>
 static partial class QemuDisk
 {
-    /// <summary>How long a guest waits for a node that is restarted, before it is paused.</summary>
+    /// <summary>How long QEMU waits for a restarting node before it pauses the guest.</summary>
     /// <remarks>
-    /// Linux gives a command of a SATA or IDE disk up after 30 s and resets the port. QEMU waits for the command then, in its main loop: all of the
-    /// guest stands still, and QMP with it, for as long as the reconnect delay lasts.
+    /// It must be below 30 s, after which Linux times out a SATA or IDE command and resets the port. QEMU then waits for that command in
+    /// its main loop, which freezes the guest and QMP for the rest of the reconnect delay.
     /// </remarks>
     public const int ReconnectSeconds = 25;
 
     /// <summary>The node that a guest's device uses.</summary>
     public static string NodeOf(IReadOnlyList<DiskLayer> disk) => ActiveVolume.NodeName("disk", disk[0].Volume);
 
-    /// <param name="disk">Leaf first.</param>
-    /// <returns>What <c>-blockdev</c> takes, once for each volume, the base first.</returns>
+    /// <param name="disk">The disk's layers, top first.</param>
+    /// <returns>One <c>-blockdev</c> value per volume, base first.</returns>
     public static IReadOnlyList<string> BlockDevices(IReadOnlyList<DiskLayer> disk) =>
         [.. disk.Select((layer, depth) => string.Join(',', Options(disk, layer, depth).Select(pair => $"{pair.Key}={pair.Value.Replace(",", ",,", StringComparison.Ordinal)}"))).Reverse()];
 
-    /// <summary>For a shell: all options, and a device that pauses the guest when it has no space.</summary>
+    /// <summary>The shell-quoted QEMU arguments: all block nodes, and a device that pauses the guest on ENOSPC and I/O errors.</summary>
     public static string Arguments(IReadOnlyList<DiskLayer> disk) =>
         string.Join(' ', BlockDevices(disk).Select(option => $"-blockdev {Word(option)}").Append($"-device virtio-blk-pci,werror=stop,rerror=stop,drive={NodeOf(disk)}"));
 
-    /// <summary>What <c>blockdev-add</c> takes for one volume that is written.</summary>
-    /// <param name="backing">The node below it; null for none, whatever its header says.</param>
+    /// <summary>The <c>blockdev-add</c> arguments for one writable volume.</summary>
+    /// <param name="backing">The backing node; null for none, even if the image header names a backing file.</param>
     public static JsonObject Node(DiskLayer layer, string name, string? backing)
     {
         var file = !layer.IsSocket
@@ -63,7 +62,7 @@ static partial class QemuDisk
         }
         if (!disk[0].ReadOnly)
         {
-            // For every layer: a lower volume becomes the top by a merge.
+            // Set on every layer, because a merge can make a lower volume the top.
             yield return new("discard", "unmap");
             yield return new("file.discard", "unmap");
         }
@@ -78,7 +77,7 @@ static partial class QemuDisk
             yield return new("file.cache.direct", "on");
             if (layer.IsFile)
             {
-                // F2
+                // F2: every writer locks the volume file.
                 yield return new("file.locking", "on");
             }
         }
@@ -95,10 +94,12 @@ static partial class QemuDisk
         }
     }
 
-    /// <summary>Two disks of a guest may have the same template: what is below a disk is named after the disk. 31 characters at most.</summary>
+    /// <summary>
+    /// Lower nodes are named after their disk, because two disks of a guest may share a template. QEMU allows 31 characters.
+    /// </summary>
     static string NodeAt(IReadOnlyList<DiskLayer> disk, int depth) => depth == 0 ? NodeOf(disk) : $"{NodeOf(disk)}.{depth}";
 
-    /// <summary>As it is, unless a shell would read something else: a path may have a space in it.</summary>
+    /// <summary>Quotes the text for a shell if necessary, for example a path with a space.</summary>
     public static string Word(string text) =>
         PlainWord().IsMatch(text) ? text : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 

@@ -1,10 +1,10 @@
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>A disk that clients see. Requests arrive concurrently, in whole sectors and inside the size.</summary>
+/// <summary>A disk that is served over NBD. Requests arrive concurrently, and are sector-aligned and within the disk's size.</summary>
 /// <remarks>
-/// Errors are answers, not exceptions. <c>gone</c> is cancelled when the client is no longer there: a request that has issued
-/// nothing to a device yet throws <see cref="OperationCanceledException"/> then, one that has waits for the device.
-/// A client that comes back sends its requests again; an old one landing after them would undo what it wrote since.
+/// Errors are returned, not thrown. <c>gone</c> is cancelled when the client disconnects. A request then issues no further I/O and throws
+/// <see cref="OperationCanceledException"/>, but must first wait for the I/O that it has issued: a reconnecting client resends its
+/// requests, and an old write that landed after them would overwrite newer data.
 /// </remarks>
 public interface INbdExport
 {
@@ -19,18 +19,20 @@ public interface INbdExport
 
     ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone);
 
-    /// <param name="fua">Answer when these bytes are durable.</param>
+    /// <param name="fua">Complete only once the data is durable.</param>
     ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone);
 
-    /// <summary>Makes every write answered before durable. Waits for no write that is held.</summary>
+    /// <summary>Makes all acknowledged writes durable. Does not wait for held writes.</summary>
     ValueTask<NbdError> FlushAsync(CancellationToken gone);
 
-    /// <param name="flags">FUA, NO_HOLE and FAST_ZERO mean something here.</param>
+    /// <param name="flags">FUA, NO_HOLE and FAST_ZERO apply.</param>
     ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone);
 
     ValueTask<NbdError> TrimAsync(long offsetBytes, long lengthBytes, bool fua, CancellationToken gone);
 
-    /// <summary>What is behind a range, from its start, without gaps; may cover less than asked.</summary>
+    /// <summary>
+    /// Returns the allocation status of a range as contiguous extents from its start. They may cover less than the whole range.
+    /// </summary>
     /// <param name="extentsMax">At least 1.</param>
     IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax);
 }

@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>One client, from the handshake to its end.</summary>
+/// <summary>Serves one client connection, from the handshake to the disconnect.</summary>
 /// <remarks>
-/// Requests run side by side and are answered as they finish. The reader stops at a bound of requests and of bytes. QEMU
-/// stops itself at 16 requests that are not answered; <see cref="HeldWrites"/> sees to it that held writes do not fill them.
+/// Requests run concurrently, and are answered in order of completion. Reading pauses at a limit on the requests and bytes in flight. QEMU
+/// itself keeps at most 16 requests in flight, so that many <see cref="HeldWrites"/> also delay its reads (R31).
 /// </remarks>
 internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerOptions options, NbdOrphans orphans)
 {
@@ -14,7 +14,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
     int ended;
     volatile bool hasLeft;
 
-    /// <summary>Completes when nothing of this client is under way any more.</summary>
+    /// <summary>Completes when the connection is closed and none of its requests is in flight.</summary>
     public Task Drained => inFlight.Drained;
 
     /// <exception cref="InvalidDataException">The client does not speak the protocol.</exception>
@@ -30,7 +30,8 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 try
                 {
                     await ServeAsync(session, replies);
-                    // It said goodbye: what it has asked for is done as if it were there, held writes too. Nobody else comes between.
+                    // After NBD_CMD_DISC, all pending requests are still completed, including held writes. Other clients' writes wait for
+                    // them.
                     hasLeft = true;
                     inFlight.Close();
                     orphans.Add(inFlight.Drained);
@@ -38,17 +39,17 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 }
                 catch (OperationCanceledException) when (stop.IsCancellationRequested)
                 {
-                    // This server ends, the client is still there.
+                    // The server is stopping while the client is still connected.
                 }
                 End();
-                // What reached the device is answered if the client still listens; the stream is closed after that.
+                // Answer the requests that reached the device, if the client is still listening, before the stream is closed.
                 await inFlight.Drained;
                 await stream.FlushAsync(CancellationToken.None);
             }
         }
         catch (Exception problem) when (problem is EndOfStreamException or IOException or OperationCanceledException or ObjectDisposedException)
         {
-            // The client went away, or this server does: nobody is left to tell.
+            // The client disconnected or the server is stopping, so no error can be sent.
         }
         finally
         {
@@ -56,7 +57,10 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         }
     }
 
-    /// <summary>This client is lost, and sends again what was not answered. One that said goodbye does not: it may close its end at once.</summary>
+    /// <summary>
+    /// Cancels the requests of a lost client, which will resend them. A client that sent NBD_CMD_DISC will not, and may close its socket at
+    /// once, so its requests continue.
+    /// </summary>
     public void Abandon()
     {
         if (!hasLeft)
@@ -65,7 +69,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         }
     }
 
-    /// <summary>Ends what has not reached the device, and begins nothing more for this client.</summary>
+    /// <summary>Cancels the requests that have not reached the device, and accepts no new ones.</summary>
     void End()
     {
         if (Interlocked.Exchange(ref ended, 1) == 0)
@@ -78,7 +82,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
 
     async Task<NbdSession?> NegotiateAsync()
     {
-        // A silent client would keep one of the few connections for ever.
+        // Without a timeout, a silent client would occupy a connection slot forever.
         using var patience = new CancellationTokenSource(options.HandshakeLimit, options.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, gone.Token);
         await orphans.Returned.WaitAsync(either.Token);
@@ -92,7 +96,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         var header = new byte[NbdRequest.SizeBytes];
         while (true)
         {
-            // Here and not by ReadExactlyAsync, which would be one more step to wake for each request.
+            // ReadExactlyAsync would add one more continuation to every request.
             for (Memory<byte> rest = header; !rest.IsEmpty;)
             {
                 rest = Behind(rest, await stream.ReadAsync(rest, gone.Token));
@@ -167,7 +171,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
             }
             catch (Exception problem) when (problem is not OperationCanceledException || !gone.IsCancellationRequested)
             {
-                // Unexpected, and this request's alone: the guest gets an error instead of silence.
+                // An unexpected exception fails only this request, so that the guest gets an error instead of no reply.
                 options.Failed(export, problem);
                 error = NbdError.Io;
             }
@@ -178,7 +182,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         }
         catch (Exception problem) when (problem is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            // The client is gone: it never learns, and will send again if it comes back.
+            // The client has disconnected, and will resend the request if it reconnects.
             Abandon();
         }
         finally

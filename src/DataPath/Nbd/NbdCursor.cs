@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>Takes fields from the data of an option; says no at its end instead of reading past it.</summary>
+/// <summary>Reads the fields of an option's payload. Each method returns false instead of reading past the end.</summary>
 internal struct NbdCursor(byte[] data)
 {
     int position;

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>The options before the first request, on the server's side.</summary>
+/// <summary>The server side of the NBD handshake and option negotiation.</summary>
 /// <remarks>
 /// <code>
 /// server  u64 NBDMAGIC   u64 IHAVEOPT   u16 handshake flags
@@ -19,7 +19,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
 {
     readonly NbdSession session = new();
 
-    /// <returns>Null when the client said goodbye.</returns>
+    /// <returns>Null if the client aborted the negotiation.</returns>
     /// <exception cref="InvalidDataException">The peer does not speak the protocol.</exception>
     /// <exception cref="EndOfStreamException">The peer is gone.</exception>
     public async Task<NbdSession?> RunAsync(CancellationToken stop)
@@ -49,7 +49,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
             var length = BinaryPrimitives.ReadUInt32BigEndian(head.AsSpan(12));
             if (length > NbdProtocol.OptionDataMax)
             {
-                // Read past it, so that the client hears why; never into memory of its size.
+                // Skip the payload without buffering it, so that the client can receive the error reply.
                 await SkipAsync(length, stop);
                 if (option == NbdOption.ExportName)
                 {
@@ -115,7 +115,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         await stream.WriteAsync(reply, stop);
     }
 
-    /// <returns>True if the client may go on with this export.</returns>
+    /// <returns>True if the option was acknowledged.</returns>
     async Task<bool> DescribeAsync(NbdOption option, byte[] data, CancellationToken stop)
     {
         var cursor = new NbdCursor(data);
@@ -170,7 +170,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         BinaryPrimitives.WriteUInt32BigEndian(sizes.AsSpan(10), NbdProtocol.PayloadMax);
         await ReplyAsync(option, NbdOptionReply.Info, sizes, stop);
 
-        // A client that did not ask may send 512-byte requests, which this device cannot do.
+        // A client that did not request the block size may send 512-byte requests, which this device cannot serve.
         if (option == NbdOption.Go && export.SectorSize > 512 && !wanted.Contains(NbdInfo.BlockSize))
         {
             await ReplyAsync(option, NbdOptionReply.BlockSizeRequired, $"requests must be multiples of {export.SectorSize}", stop);
@@ -201,7 +201,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         var set = option == NbdOption.SetMetaContext;
         if (set)
         {
-            // A failed SET leaves nothing selected, also what an earlier one selected.
+            // Even a failed SET clears the previous selection.
             session.BaseAllocation = false;
         }
 

@@ -1,6 +1,6 @@
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>The requests of one connection that have begun and not been answered: bounded in number and in bytes.</summary>
+/// <summary>Limits the number and total size of one connection's requests in flight.</summary>
 internal sealed class NbdInFlight(int requestsMax, long bytesMax)
 {
     readonly Lock guard = new();
@@ -13,8 +13,8 @@ internal sealed class NbdInFlight(int requestsMax, long bytesMax)
     /// <summary>Completes when the connection is closed and the last request has ended.</summary>
     public Task Drained => drained.Task;
 
-    /// <summary>Takes a place, waiting for one. Only the connection's reader calls this.</summary>
-    /// <returns>False once closed: what still comes from this client is not begun.</returns>
+    /// <summary>Admits a request, waiting until it fits within the limits. Only the connection's reader calls this.</summary>
+    /// <returns>False if the connection is closed; the request must not be started.</returns>
     public ValueTask<bool> TryEnterAsync(long lengthBytes)
     {
         Task wait;

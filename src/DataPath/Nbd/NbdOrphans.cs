@@ -1,21 +1,17 @@
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>Requests that a client left behind in the device when its connection ended.</summary>
-/// <remarks><code>
-/// connection 1                    device                    connection 2, the same client
-///   write A ──────────────────────▶ queued
-///   breaks                                                    write A again ─▶ done, answered
-///                                                             write B over it ▶ done, answered
-///                                   A lands: B is lost
-/// </code>
-/// So nobody changes anything, and no new client begins, until what was left behind has returned.
+/// <summary>Tracks the requests that were still in flight when their connection ended.</summary>
+/// <remarks>
+/// Suppose that write A is queued in the device when the connection breaks. The client reconnects, resends A, and then overwrites it with
+/// B. If the first A lands after that, B is lost. All modifications and all new handshakes therefore wait until the orphaned requests have
+/// completed.
 /// </remarks>
 internal sealed class NbdOrphans
 {
     readonly Lock guard = new();
     volatile Task pending = Task.CompletedTask;
 
-    /// <summary>Completes when everything left behind until now has returned.</summary>
+    /// <summary>Completes when all requests orphaned so far have completed.</summary>
     public Task Returned => pending;
 
     public void Add(Task drained)

@@ -3,12 +3,12 @@ using System.Net.Sockets;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>Who is at the other end of a Unix socket.</summary>
+/// <summary>Identifies the peer of a Unix socket.</summary>
 static class NbdPeer
 {
     const int SocketLevel = 1, PeerCredentials = 17;
 
-    /// <returns>The process that connected; 0 when it is outside of this process' container, or gone.</returns>
+    /// <returns>The peer's process id; 0 if it is outside this PID namespace or cannot be determined.</returns>
     public static int ProcessOf(Socket socket)
     {
         // struct ucred: pid, uid, gid.

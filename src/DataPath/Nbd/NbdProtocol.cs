@@ -17,7 +17,7 @@ internal static class NbdProtocol
     /// <summary>Longest string of the protocol, an export or context name.</summary>
     public const int StringMax = 4096;
 
-    /// <summary>No option we know carries more than an export name and a list of contexts.</summary>
+    /// <summary>The limit on an option's payload. No supported option carries more than an export name and a list of contexts.</summary>
     public const int OptionDataMax = 64 << 10;
 
     public const string BaseAllocation = "base:allocation";

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>Writes answers, one at a time and each in one piece.</summary>
+/// <summary>Serializes replies onto the stream, so that they never interleave.</summary>
 /// <remarks><code>
 /// simple      0 u32 magic   4 u32 error   8 u64 cookie   16 data of a read
 /// structured  0 u32 magic   4 u16 flags (1 = last)   6 u16 type   8 u64 cookie   16 u32 length   20 payload
@@ -15,7 +15,7 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
 
     readonly byte[] scratch = new byte[32 + CopyMax];
 
-    // Each answer waits for the one before and goes on, on the thread that sent that. A semaphore would wake another thread.
+    // A queued reply continues on the thread that sent the previous one. A semaphore would wake another thread.
     readonly Lock guard = new();
     readonly Queue<TaskCompletionSource> waiting = [];
     bool isSending;
@@ -90,7 +90,7 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
     /// <param name="Chunk">Null for a simple reply.</param>
     readonly record struct Reply(NbdRequest Request, NbdChunk? Chunk, NbdError Error, ReadOnlyMemory<byte> Data)
     {
-        /// <returns>Its length: all that comes before <see cref="Data"/>.</returns>
+        /// <returns>The length of the header, which is everything before <see cref="Data"/>.</returns>
         public int WriteHeader(Span<byte> header)
         {
             BinaryPrimitives.WriteUInt64BigEndian(header[8..], Request.Cookie);
@@ -103,7 +103,7 @@ internal sealed class NbdReplies(Stream stream, NbdSession session)
 
             var length = WriteChunkFields(type, header[20..]);
             BinaryPrimitives.WriteUInt32BigEndian(header, NbdProtocol.ChunkMagic);
-            // One chunk answers each request.
+            // Every reply is a single chunk, so it always has the DONE flag.
             BinaryPrimitives.WriteUInt16BigEndian(header[4..], 1);
             BinaryPrimitives.WriteUInt16BigEndian(header[6..], (ushort)type);
             BinaryPrimitives.WriteUInt32BigEndian(header[16..], (uint)(length + Data.Length));

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>One request as it came.</summary>
+/// <summary>An unvalidated request header.</summary>
 /// <remarks><code>
 ///  0 u32 magic   4 u16 flags   6 u16 command   8 u64 cookie   16 u64 offset   24 u32 length   28 end, a write's data follows
 /// </code>Big-endian. Source: NBD protocol, "Request message".</remarks>
@@ -12,7 +12,7 @@ internal readonly record struct NbdRequest(NbdCommandFlags Flags, NbdCommand Com
 
     public bool Changes => Command is NbdCommand.Write or NbdCommand.WriteZeroes or NbdCommand.Trim;
 
-    /// <returns>False if this is not a request: client and server have lost step and cannot find it again.</returns>
+    /// <returns>False if the magic number is wrong. The stream is then out of sync, and cannot be recovered.</returns>
     public static bool TryParse(ReadOnlySpan<byte> header, out NbdRequest request)
     {
         request = new(
@@ -24,7 +24,7 @@ internal readonly record struct NbdRequest(NbdCommandFlags Flags, NbdCommand Com
         return BinaryPrimitives.ReadUInt32BigEndian(header) == NbdProtocol.RequestMagic;
     }
 
-    /// <summary>What can be refused without asking the export.</summary>
+    /// <summary>Validates the command, flags, alignment and range before the request reaches the export.</summary>
     public NbdError Check(INbdExport export, NbdSession session)
     {
         if (Command is not (NbdCommand.Read or NbdCommand.Write or NbdCommand.Flush or NbdCommand.Trim or NbdCommand.WriteZeroes or NbdCommand.BlockStatus)
@@ -50,7 +50,7 @@ internal readonly record struct NbdRequest(NbdCommandFlags Flags, NbdCommand Com
             return NbdError.Invalid;
         }
 
-        // Compared without adding: offset and length come from the wire and may wrap.
+        // Avoid adding offset and length: they are untrusted, and the sum may overflow.
         if (Offset > (ulong)export.SizeBytes || Length > (ulong)export.SizeBytes - Offset)
         {
             return Command is NbdCommand.Write or NbdCommand.WriteZeroes ? NbdError.NoSpace : NbdError.Invalid;

@@ -5,13 +5,15 @@ using OvirtSpm.Contracts;
 
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>Serves one export on one Unix socket that only its owner may open (0600), and whoever is admitted.</summary>
+/// <summary>
+/// Serves one export on a Unix socket. Its mode is 0600 unless <see cref="NbdServerOptions.Admit"/> grants further access.
+/// </summary>
 public sealed class NbdServer : IAsyncDisposable
 {
-    /// <summary>sun_path of Linux, less its closing zero.</summary>
+    /// <summary>The size of sun_path on Linux, excluding the terminating NUL.</summary>
     public const int PathBytesMax = 107;
 
-    /// <summary>The kernel doubles it. Four times as much was slower.</summary>
+    /// <summary>The kernel doubles this value. A buffer four times as large was measured to be slower.</summary>
     const int SendBufferBytes = 576 << 10;
 
     readonly INbdExport export;
@@ -46,8 +48,8 @@ public sealed class NbdServer : IAsyncDisposable
         }
     }
 
-    /// <summary>The processes that have the export open; 0 stands for those that this process cannot see.</summary>
-    /// <param name="patience">How long to wait for clients to end.</param>
+    /// <summary>The ids of the connected processes; 0 represents those that this process cannot see.</summary>
+    /// <param name="patience">How long to wait for the clients to disconnect first.</param>
     public async Task<IReadOnlyList<int>> ClientsAsync(TimeSpan patience)
     {
         Task[] endings;
@@ -61,7 +63,7 @@ public sealed class NbdServer : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            // They stay.
+            // Report the clients that are still connected.
         }
         lock (guard)
         {
@@ -69,8 +71,8 @@ public sealed class NbdServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Listens. A socket that a killed server left behind is replaced, so that its clients find us when they reconnect.</summary>
-    /// <exception cref="IOException">The path is too long, another server answers there, or it cannot be made; the message says which.</exception>
+    /// <summary>Starts listening. The stale socket of a killed server is replaced, so that its clients reconnect to this one.</summary>
+    /// <exception cref="IOException">The path is too long, another server is listening on it, or the socket cannot be created.</exception>
     public static NbdServer Start(string path, INbdExport export, NbdServerOptions? options = null)
     {
         if (!OperatingSystem.IsLinux())
@@ -78,7 +80,7 @@ public sealed class NbdServer : IAsyncDisposable
             throw new PlatformNotSupportedException("Volumes can only be served on Unix sockets on Linux.");
         }
 
-        // Listens under another name first: the real one appears with its permissions set and somebody answering.
+        // Bind under a temporary name and rename, so that the socket appears with its permissions set and already listening.
         var draft = path + ".new";
         if (Encoding.UTF8.GetByteCount(draft) > PathBytesMax)
         {
@@ -106,20 +108,23 @@ public sealed class NbdServer : IAsyncDisposable
         return new NbdServer(path, export, options ?? new(), listener);
     }
 
-    /// <summary>Ends the server: held requests are left unanswered (clients with a reconnect delay send them to the next one), what is in the device is waited for.</summary>
-    /// <returns>False if something has not returned from the device within the limit; it is counted by the export.</returns>
+    /// <summary>
+    /// Stops the server and waits for the I/O in flight. Held requests get no reply; clients with a reconnect delay resend them to the next
+    /// server.
+    /// </summary>
+    /// <returns>False if I/O is still in flight after the limit. The export keeps counting those writes.</returns>
     public async Task<bool> StopAsync(TimeSpan limit)
     {
         if (Interlocked.Exchange(ref stopped, 1) == 0)
         {
-            // The name goes first: whoever finds it free and takes it must not lose it to this line.
+            // Unlink before closing the listener. Otherwise a new server could replace the dead socket, and this would delete its socket.
             try
             {
                 File.Delete(SocketPath);
             }
             catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
             {
-                // Its directory is gone, most likely. A leftover name does no harm: nobody answers there.
+                // The directory is probably gone. A stale socket file is harmless.
                 options.Logger.LogWarning("{Path} was not removed: {Message}", SocketPath, problem.Message);
             }
 
@@ -169,7 +174,7 @@ public sealed class NbdServer : IAsyncDisposable
         }
         catch (SocketException)
         {
-            // Nobody listens: a leftover. A file that is no socket must not be lost by it.
+            // Nothing is listening, so this is a stale socket, or a regular file whose data must not be overwritten.
             if (new FileInfo(path).Length > 0)
             {
                 throw new IOException($"{path} exists and is not a socket. Move it away.");
@@ -205,7 +210,9 @@ public sealed class NbdServer : IAsyncDisposable
         }
     }
 
-    /// <summary>A client that reconnects has closed its old connection before, but our reader of that one may not have come to its end.</summary>
+    /// <summary>
+    /// Abandons the connections that their peers have closed. A client may reconnect before the reader of its old connection sees EOF.
+    /// </summary>
     void AbandonTheGone()
     {
         List<NbdConnection> lost;
@@ -221,7 +228,7 @@ public sealed class NbdServer : IAsyncDisposable
     {
         try
         {
-            // Sends nothing; a stream whose other end is closed says so although requests may still be unread in it.
+            // An empty send fails if the peer has closed the socket, even while unread requests are still buffered.
             socket.Send(ReadOnlySpan<byte>.Empty);
             return false;
         }
@@ -246,14 +253,14 @@ public sealed class NbdServer : IAsyncDisposable
                 return;
             }
 
-            // A large read leaves in one call instead of waiting for the client five times. The kernel gives less where wmem_max is smaller.
+            // Lets a large read reply go out in one call, without waiting for the client repeatedly. The kernel caps the size at wmem_max.
             socket.SendBufferSize = SendBufferBytes;
             var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var client = new Client(socket, options.StreamOf(socket), ended.Task, NbdPeer.ProcessOf(socket));
             var connection = new NbdConnection(client.Stream, export, options, orphans);
             clients.Add(connection, client);
             options.ClientsChanged?.Invoke(Processes());
-            // Outside this lock. And without the context of whoever activated the volume, which every step of every request would restore.
+            // Run outside this lock, and without the activating caller's execution context, which every await would have to restore.
             ThreadPool.UnsafeQueueUserWorkItem(state => _ = ServeAsync(connection, client, ended), null);
         }
     }

@@ -11,7 +11,7 @@ internal sealed class NbdSession
 
     public static NbdTransmissionFlags Flags(INbdExport export, bool structured) =>
         NbdTransmissionFlags.HasFlags | NbdTransmissionFlags.SendFlush | NbdTransmissionFlags.SendFua
-        // Safe: a flush covers what any connection was answered, and reads of all of them go to the device.
+        // Multi-conn is safe: a flush covers the acknowledged writes of all connections, and reads are never cached.
         | NbdTransmissionFlags.CanMultiConn
         | (structured ? NbdTransmissionFlags.SendDf : 0)
         | (export.ReadOnly

@@ -1,6 +1,6 @@
 namespace OvirtSpm.DataPath.Nbd;
 
-/// <summary>Reads past what will be refused, in small memory, so that the answer still finds its request.</summary>
+/// <summary>Discards the payload of a rejected request through a small buffer, which keeps the stream in sync.</summary>
 internal static class NbdSkip
 {
     public static async Task SkipAsync(Stream stream, long length, CancellationToken stop)

@@ -5,7 +5,10 @@ using System.Net.Sockets;
 
 namespace OvirtSpm.DataPath.Nbd.Client;
 
-/// <summary>A client of one NBD export: fixed newstyle, any number of requests in flight. Replies are simple ones, or chunks where its map was asked for.</summary>
+/// <summary>
+/// A client of one NBD export, with fixed newstyle negotiation and concurrent requests. It negotiates structured replies only if block
+/// status is requested.
+/// </summary>
 /// <remarks>
 /// Big-endian. Source: the NBD project's doc/proto.md.
 /// <code>
@@ -35,19 +38,19 @@ sealed class NbdClient : IAsyncDisposable
 
     public long SizeBytes => terms.SizeBytes;
 
-    /// <summary>The server answers <see cref="StatusAsync"/>.</summary>
+    /// <summary>The server supports <see cref="StatusAsync"/>.</summary>
     public bool HasMap => terms.HasMap;
 
-    /// <summary>Requests begin and end at multiples of it; known where the map was asked for.</summary>
+    /// <summary>The required request alignment. The client asks for it only together with block status, and otherwise assumes 1.</summary>
     public int BlockBytes => terms.BlockBytes;
 
-    /// <exception cref="IOException">Nothing listens there, or what listens is not NBD or refuses the export; the message says which.</exception>
+    /// <exception cref="IOException">The connection failed, the peer is not an NBD server, or it refused the export.</exception>
     public static Task<NbdClient> ConnectAsync(string path, string export, CancellationToken stop) =>
         ConnectAsync(new UnixDomainSocketEndPoint(path), path, export, withMap: false, stop);
 
-    /// <param name="name">Of the place, for people.</param>
-    /// <param name="withMap">To learn where it has data, if the server knows.</param>
-    /// <param name="context">The meta context of another map than that.</param>
+    /// <param name="name">The endpoint's name in error messages.</param>
+    /// <param name="withMap">Negotiate block status, if the server supports it.</param>
+    /// <param name="context">The meta context for block status; null for <c>base:allocation</c>.</param>
     /// <inheritdoc cref="ConnectAsync(string, string, CancellationToken)"/>
     public static async Task<NbdClient> ConnectAsync(EndPoint place, string name, string export, bool withMap, CancellationToken stop, string? context = null)
     {
@@ -72,7 +75,7 @@ sealed class NbdClient : IAsyncDisposable
         }
     }
 
-    /// <summary>A machine that went away says nothing: without probes a read would wait for ever.</summary>
+    /// <summary>Creates a socket with keepalive, without which a read from a dead peer would wait forever.</summary>
     static Socket Tcp()
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -83,7 +86,7 @@ sealed class NbdClient : IAsyncDisposable
         return socket;
     }
 
-    /// <returns>The server's error number; 0: done.</returns>
+    /// <returns>The NBD error number; 0 on success.</returns>
     /// <exception cref="IOException">The connection is gone; whether the write took effect is unknown.</exception>
     public Task<uint> WriteAsync(long offset, ReadOnlyMemory<byte> data, CancellationToken stop) =>
         SendAsync(Write, offset, data.Length, data, default, stop);
@@ -101,12 +104,12 @@ sealed class NbdClient : IAsyncDisposable
         return 0;
     }
 
-    /// <summary>At most 1 GiB at a time.</summary>
+    /// <summary>Zeroes a range of at most 1 GiB.</summary>
     public Task<uint> ZeroAsync(long offset, int length, CancellationToken stop) => SendAsync(WriteZeroes, offset, length, default, default, stop);
 
     public Task<uint> FlushAsync(CancellationToken stop) => SendAsync(Flush, 0, 0, default, default, stop);
 
-    /// <summary>Where there is data, from an offset on: perhaps not as far as was asked, perhaps further.</summary>
+    /// <summary>Queries block status from an offset. The extents may cover less or more than the requested length.</summary>
     public async Task<(uint Error, IReadOnlyList<NbdExtent> Extents)> StatusAsync(long offset, int length, CancellationToken stop)
     {
         var request = new NbdPending(offset, default);
@@ -130,7 +133,7 @@ sealed class NbdClient : IAsyncDisposable
             }
             catch (IOException)
             {
-                // Nobody is left to say good-bye to.
+                // The server has already disconnected.
             }
             finally
             {
@@ -160,7 +163,7 @@ sealed class NbdClient : IAsyncDisposable
             {
                 throw new IOException(end.Message, end);
             }
-            // Not under the caller's token: half a request would garble the ones after it.
+            // Ignore the caller's token: a partly sent request would corrupt the stream.
             await stream.WriteAsync(header, closing.Token);
             if (data.Length > 0)
             {
@@ -216,7 +219,7 @@ sealed class NbdClient : IAsyncDisposable
             var end = new IOException(
                 $"the NBD connection was lost: {(failed is EndOfStreamException ? "the server closed it" : failed.Message)}", failed);
             Volatile.Write(ref ended, end);
-            // After `ended` is set nobody adds another request without seeing it.
+            // A request that is added after this point sees `ended`, and fails by itself.
             foreach (var waiting in open.Values)
             {
                 waiting.Answer.TrySetException(end);

@@ -3,12 +3,12 @@ using System.Text;
 
 namespace OvirtSpm.DataPath.Nbd.Client;
 
-/// <param name="HasMap">The server says where the export has data.</param>
-/// <param name="BlockBytes">Requests begin and end at multiples of it.</param>
-/// <param name="LargestBytes">No request is longer.</param>
+/// <param name="HasMap">The server supports block status for the requested meta context.</param>
+/// <param name="BlockBytes">The required request alignment.</param>
+/// <param name="LargestBytes">The maximum request length.</param>
 readonly record struct NbdTerms(long SizeBytes, bool HasMap, int BlockBytes, int LargestBytes);
 
-/// <summary>How an NBD client and a server agree on an export: NBD_OPT_GO after fixed-newstyle greetings.</summary>
+/// <summary>The client side of the NBD handshake: the fixed newstyle greeting, then NBD_OPT_GO.</summary>
 /// <remarks>
 /// Big-endian. Source: the NBD project's doc/proto.md.
 /// <code>
@@ -28,12 +28,12 @@ static class NbdGreeting
     const ushort Export = 0, BlockSize = 3;
     const int LargestBlock = 64 * 1024;
 
-    /// <summary>What every server takes that names no limit.</summary>
+    /// <summary>The request size that the protocol lets a client assume if the server advertises no limit.</summary>
     const uint UsualLargest = 32 << 20;
 
     const int LongestReply = 64 * 1024, MostReplies = 64;
 
-    /// <param name="withMap">Ask for the map and the smallest request, too; a server that has neither is no worse for it.</param>
+    /// <param name="withMap">Also request block status and the block size constraints. The server need not support either.</param>
     /// <exception cref="IOException">The server is not NBD, too old, or refuses the export.</exception>
     public static async Task<NbdTerms> NegotiateAsync(Stream stream, string export, bool withMap, CancellationToken stop, string? context = null)
     {

@@ -1,9 +1,9 @@
 namespace OvirtSpm.DataPath.Nbd.Client;
 
-/// <summary>Where an export has data, as its server tells; what is not told is data.</summary>
+/// <summary>The data and zero ranges of an export, from its block status. A range of unknown status is treated as data.</summary>
 sealed class NbdMap
 {
-    /// <summary>A server in pieces of a sector would fill the memory of this host.</summary>
+    /// <summary>Bounds memory use if a server reports very fragmented extents.</summary>
     const int MostRuns = 1 << 20;
 
     const int Step = 1 << 30;
@@ -34,7 +34,7 @@ sealed class NbdMap
         return map;
     }
 
-    /// <returns>Is there anything but zeros at this place, and up to where is that so?</returns>
+    /// <returns>Whether the run at this offset may contain data other than zeros, and where that run ends.</returns>
     public (bool IsData, long EndBytes) RunAt(long offsetBytes)
     {
         var (low, high) = (0, runs.Count - 1);

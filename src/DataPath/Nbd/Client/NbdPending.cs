@@ -13,17 +13,17 @@ namespace OvirtSpm.DataPath.Nbd.Client;
 /// error 0x8001  0 u32 error   4 u16 length   6 text
 /// </code>
 /// </remarks>
-/// <param name="offset">Of the first byte that was asked for.</param>
+/// <param name="offset">The export offset at which the request starts.</param>
 sealed class NbdPending(long offset, Memory<byte> target)
 {
     public const uint Magic = 0x668E33EF;
 
     const ushort Last = 1, Data = 1, Hole = 2, Status = 5, ErrorBit = 0x8000;
 
-    /// <summary>QEMU sends 1 MiB of states at most.</summary>
+    /// <summary>QEMU sends at most 1 MiB of block status descriptors.</summary>
     const int LongestPayload = 2 << 20;
 
-    /// <summary>Of one answer, however many chunks it has.</summary>
+    /// <summary>The limit for one reply, across all its chunks.</summary>
     const int MostExtents = 1 << 20;
 
     readonly List<NbdExtent> extents = [];
@@ -36,7 +36,7 @@ sealed class NbdPending(long offset, Memory<byte> target)
 
     public TaskCompletionSource<uint> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <returns>It was the last chunk, and the request is answered.</returns>
+    /// <returns>True if this was the last chunk, which completes the request.</returns>
     public async Task<bool> ReadChunkAsync(Stream stream, ushort flags, ushort type, uint length, CancellationToken stop)
     {
         if (type == Data && length >= 8)
@@ -86,7 +86,7 @@ sealed class NbdPending(long offset, Memory<byte> target)
         }
     }
 
-    /// <summary>What is outside of the request would overwrite something else.</summary>
+    /// <summary>Returns the part of the read buffer that a chunk covers, and rejects a chunk outside the requested range.</summary>
     Memory<byte> Part(long at, long length)
     {
         if (at < offset || length > target.Length || at - offset > target.Length - length)
