@@ -32,7 +32,7 @@ sealed class AliasClaims
         }
         try
         {
-            // After the claim: a creation that is no longer running has either failed or is listed by now.
+            // Check after registering the claim: any creation that finished before it has either failed or is listed.
             if (isChecked && (await called(alias)).Where(other => other != uuid).ToList() is [var owner, ..])
             {
                 throw Refuse(alias, $"volume {owner}");

@@ -2,32 +2,32 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>The image below, as a header names it.</summary>
+/// <summary>The backing file name and format to record in a qcow2 header.</summary>
 sealed record ParentName(string Volume, VolumeFormat Format);
 
-/// <summary>Port: fills extents that a volume was just given.</summary>
+/// <summary>Port: initializes, zeroes and discards the extents of volumes.</summary>
 interface IVolumeImager
 {
-    /// <summary>Makes an empty qcow2 image inside these extents. There is no qcow2 writer of ours: qemu-img does it.</summary>
-    /// <param name="mayWrite">R13: asked before every write.</param>
-    /// <param name="parent">What the header names as the image below; nothing looks at it.</param>
+    /// <summary>Creates an empty qcow2 image in these extents, using qemu-img.</summary>
+    /// <param name="mayWrite">R13: checked before every write.</param>
+    /// <param name="parent">The backing file to record in the header. It is not opened.</param>
     /// <exception cref="Refusal">qemu-img is missing or failed, or writing was no longer allowed.</exception>
     Task CreateCowAsync(
         string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null);
 
-    /// <summary>The tools that work on what is in an image already.</summary>
+    /// <summary>The tools that operate on the contents of existing images.</summary>
     IImageTool Content => throw Refusal.Unavailable("this program has no tools for processing image content.");
 
-    /// <summary>The tools that bring contents in and out.</summary>
+    /// <summary>The tools that import and export image contents.</summary>
     IImageTransfer Transfer => throw Refusal.Unavailable("this program has no tools for images outside the pool.");
 
-    /// <summary>Makes the extents read as zeros, at most 32 MiB a step (R13).</summary>
-    /// <param name="done">Told the bytes of each step.</param>
+    /// <summary>Zeroes the extents, in steps of at most 32 MiB (R13).</summary>
+    /// <param name="done">Receives the byte count of each step.</param>
     Task ZeroAsync(IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Action<long>? done = null);
 
-    /// <summary>Tells the devices that nobody needs these extents' contents any more, at most 32 MiB a step (R13).</summary>
-    /// <param name="done">Told the bytes of each step.</param>
-    /// <returns>Devices that take no discards, by their names.</returns>
+    /// <summary>Discards the extents, in steps of at most 32 MiB (R13).</summary>
+    /// <param name="done">Receives the byte count of each step.</param>
+    /// <returns>The names of the devices that do not support discards.</returns>
     Task<IReadOnlyList<string>> DiscardAsync(IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Action<long>? done = null);
 
     /// <returns>The sizes in a cow image; null if the header cannot be read.</returns>

@@ -13,7 +13,7 @@ static class MaintenanceSpace
         domain.Space.SizeBytes, domain.Space.FreeBytes, domain.Space.PromisedBytes,
         SpaceTags.Parse([]) with { ReserveMib = domain.Space.ReserveBytes >> 20 }, Math.Max(domain.ExtentSizeBytes, 1 << 20));
 
-    /// <param name="what">What is not done, such as "volume X was not merged".</param>
+    /// <param name="what">The start of the error message, such as "volume X was not merged".</param>
     public static void Require(PoolSpace space, long bytes, string what)
     {
         if (bytes > Math.Max(ToleranceBytes, space.MaintenanceBytes))
@@ -22,7 +22,7 @@ static class MaintenanceSpace
         }
     }
 
-    /// <param name="mostBytes">If this much fits, the images are not read.</param>
+    /// <param name="mostBytes">An upper bound. If it fits, the images are not measured.</param>
     public static async Task RequireAsync(PoolSpace space, long mostBytes, Func<Task<long>> measure, string what)
     {
         if (mostBytes > space.MaintenanceBytes)

@@ -1,10 +1,10 @@
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>S5, R24: a request that is asked again is not done again. Its caller learns what became of it, from this SPM or the next.</summary>
+/// <summary>S5, R24: executes a repeated request only once. Its caller gets the outcome from this SPM or a successor.</summary>
 /// <remarks>
-/// What took effect is in the journal. What is under way here is joined. What was refused here stays refused for as long as this term
-/// remembers, so that a message that arrives twice cannot take effect after its caller was told that it did not. An id that was never
-/// answered is new. A request without an id is done each time; its sizes are absolute and its uuids are the caller's.
+/// A request that took effect is found in the journal, and a duplicate of a running one awaits the same task. The latest definitive
+/// refusals of this term are cached, so that a duplicate cannot take effect after the caller saw a refusal. An id that was never answered
+/// counts as new. A request without an id is executed each time, and relies on absolute sizes and client-chosen UUIDs.
 /// </remarks>
 sealed class RequestDeduplicator(OperationJournal journal)
 {
@@ -15,9 +15,9 @@ sealed class RequestDeduplicator(OperationJournal journal)
     readonly Dictionary<RequestId, Refusal> refused = [];
     readonly Queue<RequestId> refusedOrder = [];
 
-    /// <param name="text">As the caller gave it; null for none.</param>
-    /// <param name="again">The answer as it is now, for a request that was done before.</param>
-    /// <exception cref="Refusal">What became of it, or why that cannot be told.</exception>
+    /// <param name="text">The request id as the client sent it; null for none.</param>
+    /// <param name="again">Builds the reply to an already executed request from the volume's current state.</param>
+    /// <exception cref="Refusal">The request was refused or rolled back, or its outcome is not known.</exception>
     public async Task<T> AskAsync<T>(string? text, OperationKind kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again)
     {
         if (text is null)
@@ -51,7 +51,7 @@ sealed class RequestDeduplicator(OperationJournal journal)
 
     async Task<T> OnceAsync<T>(RequestId id, OperationKind kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again)
     {
-        await Task.Yield(); // whoever asks next must find this task
+        await Task.Yield(); // run outside the lock, after this task is registered
         try
         {
             return journal.Find(id) switch

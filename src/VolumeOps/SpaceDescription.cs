@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>The rules for a pool's space: told, checked and changed.</summary>
+/// <summary>Describes, validates and changes the space rules of a pool.</summary>
 static class SpaceDescription
 {
     public static SpaceTags Changed(SpaceTags now, SpaceRequest request) => now with
@@ -25,7 +25,7 @@ static class SpaceDescription
         space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null,
         space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes);
 
-    /// <exception cref="Refusal">A figure makes no sense.</exception>
+    /// <exception cref="Refusal">The request changes nothing, or has an invalid value.</exception>
     public static void Check(SpaceRequest request, bool isOnLun = false)
     {
         void Between(long? value, long least, long most, string what)

@@ -2,13 +2,13 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>Follows the pool's space on the SPM: told of it after each change, says each crossing once.</summary>
+/// <summary>Tracks the pool's free space on the SPM, which reports it after each change. Each change of level is logged once.</summary>
 sealed class SpaceMonitor(TimeProvider clock, ILogger log)
 {
     readonly Lock guard = new();
     SpaceWatch watch = SpaceWatch.Start;
 
-    /// <summary>Told of each crossing, as the log is.</summary>
+    /// <summary>Receives the message for each change of level.</summary>
     public Action<string>? OnLevel { get; init; }
 
     public SpaceWatch Watch
@@ -46,7 +46,7 @@ sealed class SpaceMonitor(TimeProvider clock, ILogger log)
         OnLevel?.Invoke(what);
     }
 
-    /// <summary>For people; null while there is nothing to warn of.</summary>
+    /// <summary>The warning to show to users; null while space is ample.</summary>
     public static string? Warning(PoolSpace space, SpaceWatch watch) => watch.Level == SpaceLevel.Ample ? null : Say(space, watch);
 
     static string Elsewhere(PoolSpace space) => space.UnseenBytes == 0 ? ""

@@ -1,10 +1,10 @@
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>R24: what the journal knows of work that a former SPM was asked for, as a task.</summary>
+/// <summary>R24: reports the journal's record of a request as a task, even if a former SPM handled it.</summary>
 static class TaskRecall
 {
-    /// <param name="describe">The volume as it is now; null when it is gone.</param>
-    /// <returns>Null when the journal does not know it.</returns>
+    /// <param name="describe">Describes a volume's current state; null if it has been deleted.</param>
+    /// <returns>Null if the journal has no record of the request.</returns>
     public static TaskReply? Find(OperationJournal journal, RequestId id, Func<Guid, VolumeReply?> describe) => journal.Find(id) switch
     {
         { Answer: { } answer } => Of(id, answer, describe(answer.Volume)),

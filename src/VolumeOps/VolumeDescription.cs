@@ -1,10 +1,10 @@
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>A volume as people and programs are told of it.</summary>
+/// <summary>Builds the API description of a volume.</summary>
 static class VolumeDescription
 {
-    /// <param name="maximumBytes">The most that it may come to take.</param>
-    /// <param name="activeOn">Hosts that have it active, for people.</param>
+    /// <param name="maximumBytes">The volume's maximum allocation.</param>
+    /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
     public static VolumeReply Describe(VolumeInfo volume, bool hasChildren, long maximumBytes, IReadOnlyList<string> activeOn) => new(
         volume.Name,
         (volume.Slot?.Image ?? volume.Tags.Image ?? Guid.Empty).ToString(),

@@ -4,16 +4,16 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>A checked request for a volume.</summary>
+/// <summary>A validated request to create a volume.</summary>
 sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long CapacityBytes, string? Alias, bool NoZero)
 {
     /// <summary>The volume below; <see cref="Guid.Empty"/> for none.</summary>
     public Guid Parent { get; init; }
 
-    /// <summary>Order of the snapshots of an image.</summary>
+    /// <summary>The volume's position among the snapshots of its image.</summary>
     public uint Sequence { get; init; }
 
-    /// <summary>Adds to what its slot will say.</summary>
+    /// <summary>Modifies the slot before it is first written.</summary>
     public Func<VolumeSlot, VolumeSlot>? Amend { get; init; }
 
     public bool IsFlat { get; init; }
@@ -23,7 +23,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public string Name => Uuid.ToString();
 
-    /// <summary>Its parent is about to be deleted, so it adds nothing to the over-commit.</summary>
+    /// <summary>
+    /// The volume is the overlay of a compaction. Its parent is about to be deleted, so it adds nothing to the over-commit.
+    /// </summary>
     public bool IsCompaction => Mark is { Kind: LiveKind.Overlay, Text: SnapshotLabel.Compaction };
 
     /// <inheritdoc cref="CreateVolumeRequest.Devices"/>
@@ -35,11 +37,11 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         origin is ImageOrigin.Arrival || IsCompaction || Mark?.Kind is LiveKind.Spare or LiveKind.Arrival
             ? SpaceUse.Maintenance : SpaceUse.Creation;
 
-    /// <summary>The most its LV may become.</summary>
+    /// <summary>The nominal size: the most that the volume needs without fragmentation (R45).</summary>
     public long MaximumBytes(long extentBytes) =>
         Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(CapacityBytes, extentBytes) : CowSizes.RawBytes(CapacityBytes, extentBytes);
 
-    /// <exception cref="Refusal">What the request lacks; nothing of the domain was looked at.</exception>
+    /// <exception cref="Refusal">The request is invalid in itself. The domain's state is not checked here.</exception>
     public static VolumeSpec From(CreateVolumeRequest request, Guid domain, long extentBytes, IChoice choice)
     {
         if (!Guid.TryParse(request.Volume, out var uuid) || uuid == Guid.Empty)
@@ -84,15 +86,17 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             request.NoZero) { IsFlat = request.Flat, IsReplacement = request.Replaces is not null };
         if (wanted.Alias is { } alias)
         {
-            // Told before an extent is given away for it.
+            // Validate the alias before any extent is allocated.
             RefuseBadAlias(alias, wanted.Slot(domain, DateTimeOffset.MaxValue));
         }
         return wanted;
     }
 
-    /// <summary>Asked again, for one that is there.</summary>
-    /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
-    /// <exception cref="Refusal">It is another one.</exception>
+    /// <summary>Accepts an existing volume with this UUID as the result of a repeated request, if it matches.</summary>
+    /// <param name="isCopy">
+    /// The request determines the initial contents. If not, as in an upload, an existing volume is always a conflict.
+    /// </param>
+    /// <exception cref="Refusal">The existing volume differs from the requested one, or may differ.</exception>
     public VolumeInfo Accept(VolumeInfo there, bool isCopy) =>
         !isCopy ? throw Refusal.Conflict(
             $"volume {Uuid} already exists; its content was not compared with the new content. Delete it first, or choose another uuid.")
@@ -100,7 +104,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             && slot.IsFlat() == IsFlat ? there
         : throw Refusal.Conflict($"volume {Uuid} already exists with a different size, format or parent. Choose another uuid.");
 
-    /// <summary>What its slot will say.</summary>
+    /// <summary>Builds the new volume's slot.</summary>
     public VolumeSlot Slot(Guid domain, DateTimeOffset now)
     {
         var slot = IsFlat ? PlainSlot(domain, now).AsFlat() : PlainSlot(domain, now);
@@ -121,8 +125,8 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         Allocation = Format == VolumeFormat.Cow ? VolumeAllocation.Sparse : VolumeAllocation.Preallocated,
     };
 
-    /// <param name="slot">Where it would be written.</param>
-    /// <exception cref="Refusal">It cannot be stored, or would not read back.</exception>
+    /// <param name="slot">The slot in which the alias would be stored.</param>
+    /// <exception cref="Refusal">The alias is invalid, does not fit, or would not read back unchanged.</exception>
     public static void RefuseBadAlias(string alias, VolumeSlot slot)
     {
         if (string.IsNullOrWhiteSpace(alias) || alias != alias.Trim() || alias.Any(char.IsControl))
@@ -133,7 +137,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         }
         if (alias is "." or "..")
         {
-            // A URL cannot have it as a segment of its path.
+            // These cannot be used as a URL path segment.
             throw Refusal.Invalid($"alias '{alias}' is not valid: it cannot be used in requests. Choose another one.");
         }
         if ((slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)

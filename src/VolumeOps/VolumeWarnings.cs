@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>Limits that a pool's volumes are close to, and merges that have not ended.</summary>
+/// <summary>Warns of limits that a pool's volumes are approaching, and of half-merged snapshots.</summary>
 static class VolumeWarnings
 {
-    /// <summary>A limit is announced at nine tenths.</summary>
+    /// <summary>Whether a count has reached 90 % of its limit.</summary>
     public static bool IsNear(int count, int most) => count * 10L >= most * 9L;
 
     /// <param name="mostVolumes">Null where the number of volumes has no limit.</param>

@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>How far long work is, for people: a line now and then, none for work that is done at once.</summary>
+/// <summary>Reports the progress of long-running work at most every 2 s. Work that finishes sooner reports nothing.</summary>
 sealed class WorkProgress(string what, long totalBytes, TimeProvider clock, Action<string> say)
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);

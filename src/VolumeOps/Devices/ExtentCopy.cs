@@ -2,20 +2,22 @@ using System.Security.Cryptography;
 
 namespace OvirtSpm.VolumeOps.Devices;
 
-/// <summary>Reads what a volume has at an offset; all of it, or it throws.</summary>
+/// <summary>Fills the whole buffer from a volume at an offset, or throws.</summary>
 delegate Task ReadContent(long offsetBytes, Memory<byte> into);
 
-/// <summary>Copies the bytes of a volume from elsewhere into some extents, as they are, and reads them back.</summary>
-/// <remarks>R13: at most <see cref="PieceBytes"/> a step, each step asking. While a piece is written the next one is read.</remarks>
+/// <summary>Copies a volume's bytes verbatim into target extents, and verifies them by reading them back.</summary>
+/// <remarks>R13: the fence is checked before each step of at most <see cref="PieceBytes"/>. Each write overlaps the next read.</remarks>
 static class ExtentCopy
 {
     public const int PieceBytes = 4 << 20;
 
-    /// <param name="source">As long as <paramref name="target"/>.</param>
-    /// <param name="mayGoOn">The target still is its SPM's to write. The source asks for itself.</param>
-    /// <param name="done">Told the bytes of each step; altogether twice the length.</param>
-    /// <param name="isEmpty">The target reads as zeros already: holes of the source stay holes.</param>
-    /// <exception cref="Refusal">It was ended, or what was read back is not what was written: the target must not be used.</exception>
+    /// <param name="source">Must supply as many bytes as <paramref name="target"/> holds.</param>
+    /// <param name="mayGoOn">The fence of the target's SPM. The source checks its own.</param>
+    /// <param name="done">
+    /// Receives the byte count of each step. The total is twice the length, because it includes the verification.
+    /// </param>
+    /// <param name="isEmpty">The target already reads as zeros, so all-zero pieces are skipped and it stays sparse.</param>
+    /// <exception cref="Refusal">The term ended or the verification failed. The target must not be used.</exception>
     public static async Task RunAsync(
         string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayGoOn, Action<long> done, CancellationToken stop, bool isEmpty = false)
     {
@@ -37,7 +39,7 @@ static class ExtentCopy
         }
         finally
         {
-            // Its buffer must not be used by anybody while somebody may still fill it.
+            // Wait for the read-ahead, which may still be filling its buffer.
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         foreach (var device in pieces.Select(piece => piece.To).Distinct())
@@ -60,7 +62,7 @@ static class ExtentCopy
         Task Ahead(int index, byte[] into) => index < pieces.Count ? source(pieces[index].OffsetBytes, Part(into, pieces[index])) : Task.CompletedTask;
     }
 
-    /// <returns>What is expected to be there.</returns>
+    /// <returns>The digest that the verification expects.</returns>
     static async Task<byte[]> WriteAsync(Piece piece, Memory<byte> bytes, bool isEmpty)
     {
         var digest = Digest(bytes);
@@ -75,7 +77,7 @@ static class ExtentCopy
         return digest;
     }
 
-    /// <summary>Empty for zeros.</summary>
+    /// <summary>The SHA-256 hash of the bytes, or an empty array if they are all zero.</summary>
     static byte[] Digest(ReadOnlyMemory<byte> bytes) => bytes.Span.IndexOfAnyExcept((byte)0) < 0 ? [] : SHA256.HashData(bytes.Span);
 
     static Memory<byte> Part(byte[] buffer, Piece piece) => buffer.AsMemory(0, (int)piece.LengthBytes);

@@ -2,28 +2,28 @@ namespace OvirtSpm.VolumeOps.Devices;
 
 public enum GrowRefusal
 {
-    /// <summary>Its epoch or sequence number is older than the live table's.</summary>
+    /// <summary>The new table's epoch or seqno is lower than the live table's.</summary>
     Older,
 
-    /// <summary>It ends before the live table does.</summary>
+    /// <summary>The new table is shorter than the live one.</summary>
     Smaller,
 
-    /// <summary>It puts bytes that are live elsewhere.</summary>
+    /// <summary>The new table maps data in use to other extents.</summary>
     NotAPrefix,
 
-    /// <summary>Its device has another sector size than the export announced.</summary>
+    /// <summary>A device's sector size differs from the one that the export advertised.</summary>
     SectorSize,
 
     /// <summary>The volume is being deactivated.</summary>
     Deactivated,
 }
 
-/// <summary>What became of a new table.</summary>
+/// <summary>The result of loading a new segment table.</summary>
 public abstract record GrowOutcome
 {
-    /// <summary>Every request from now on sees it; held writes inside it go on.</summary>
+    /// <summary>All further requests use the new table, and held writes that fit in it proceed.</summary>
     public sealed record Grown(long AllocatedBytes) : GrowOutcome;
 
-    /// <summary>R12: the live table stays. Loading it could send a guest's bytes into another volume.</summary>
+    /// <summary>R12: the live table stays in effect, because the new one could send a guest's writes to another volume.</summary>
     public sealed record Refused(GrowRefusal Reason, string Message) : GrowOutcome;
 }

@@ -1,10 +1,10 @@
 namespace OvirtSpm.VolumeOps.Devices;
 
-/// <summary>A device that carries the data of volumes: whole sectors at byte offsets from its start.</summary>
+/// <summary>A device that stores volume data. Offsets and lengths are in bytes, and must be sector-aligned.</summary>
 /// <remarks>
-/// Misaligned or outside requests throw <see cref="ArgumentOutOfRangeException"/> before they reach the device.
-/// A completed write is durable after a <see cref="FlushAsync"/> that began after it returned.
-/// An I/O cannot be taken back: it may land after its caller stopped waiting.
+/// Misaligned or out-of-range requests throw <see cref="ArgumentOutOfRangeException"/> before they reach the device. A write is durable
+/// once a <see cref="FlushAsync"/> that started after its completion has completed. I/O cannot be cancelled: it may land after its caller
+/// has stopped waiting.
 /// </remarks>
 /// <exception cref="IOException">The device failed; the message names device, offset, length and errno.</exception>
 public interface IDataDevice
@@ -19,25 +19,25 @@ public interface IDataDevice
 
     long SizeBytes { get; }
 
-    /// <summary>Zeroing costs about nothing per byte here (the storage does it, or a file punches a hole).</summary>
+    /// <summary>Zeroing is cheap: it is offloaded to the storage, or punches a hole in a file.</summary>
     bool ZeroIsFast { get; }
 
     ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer);
 
     ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data);
 
-    /// <summary>Returns when these bytes are durable; says nothing about other writes.</summary>
+    /// <summary>Completes once this data is durable. Other writes are not necessarily flushed.</summary>
     ValueTask WriteDurableAsync(long offsetBytes, ReadOnlyMemory<byte> data);
 
     ValueTask FlushAsync();
 
     /// <summary>Makes the range read as zeros.</summary>
-    /// <param name="mayPunch">The space may be given back to a file system below; otherwise it stays allocated.</param>
+    /// <param name="mayPunch">The range may be deallocated in the underlying file system; otherwise it stays allocated.</param>
     ValueTask ZeroAsync(long offsetBytes, long lengthBytes, bool mayPunch);
 
-    /// <summary>The most one discard should be; 0 where the device takes none.</summary>
+    /// <summary>The maximum length of one discard; 0 if the device does not support discards.</summary>
     long DiscardStepBytes => 32L << 20;
 
-    /// <summary>Advice that nobody needs the content any more; what the range reads as afterwards is not defined.</summary>
+    /// <summary>Advises the device that the range is unused. Its contents are undefined afterwards.</summary>
     ValueTask DiscardAsync(long offsetBytes, long lengthBytes);
 }

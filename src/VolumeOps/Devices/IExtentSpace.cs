@@ -1,13 +1,13 @@
 namespace OvirtSpm.VolumeOps.Devices;
 
-/// <summary>Where the bytes of volumes are, for whoever serves or changes them.</summary>
+/// <summary>Resolves the segments of volumes to the devices or files that store them.</summary>
 interface IExtentSpace
 {
     int SectorSize { get; }
 
-    /// <exception cref="Refusal">This host does not see it.</exception>
+    /// <exception cref="Refusal">The segment's device is not visible on this host.</exception>
     VolumeSegment Segment(string volume, SegmentReply segment);
 
-    /// <summary>Keeps what a volume lies on open for one piece of work.</summary>
+    /// <summary>Keeps a volume's underlying storage open until the result is disposed; null if there is no need to.</summary>
     IDisposable? Open(string volume) => null;
 }

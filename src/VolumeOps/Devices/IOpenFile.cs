@@ -1,23 +1,23 @@
 namespace OvirtSpm.VolumeOps.Devices;
 
-/// <summary>The file of a volume, past the page cache.</summary>
+/// <summary>A volume's file, opened for direct I/O.</summary>
 interface IOpenFile : IDisposable
 {
     IDataDevice Data { get; }
 
-    /// <summary>F2: an exclusive lock on the bytes that QEMU's programs lock, held by the very description that writes.</summary>
-    /// <returns>False: a program has it open, on whatever host.</returns>
+    /// <summary>F2: locks the byte range that QEMU locks exclusively, on the same open file description that is used for writing.</summary>
+    /// <returns>False if another program, on any host, holds a lock on the file.</returns>
     bool TryLock();
 
     /// <summary>Whether <see cref="TryLock"/> would fail. Unlike that, it works on a file that is open for reading.</summary>
     bool IsLockedByOthers() => !TryLock();
 
-    /// <summary>Where anything was written, in order; the rest reads as zeros and takes no space.</summary>
+    /// <summary>Lists the ranges that contain data, in order. The rest of the file is holes.</summary>
     Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync();
 
-    /// <summary>Makes it end there.</summary>
+    /// <summary>Truncates or extends the file to this size.</summary>
     Task ResizeAsync(long sizeBytes);
 
-    /// <summary>Everything that was issued has returned.</summary>
+    /// <summary>Completes when all issued writes have completed.</summary>
     Task WhenWritesReturnedAsync();
 }

@@ -1,7 +1,7 @@
 namespace OvirtSpm.VolumeOps.Devices;
 
-/// <summary>Where the bytes of a volume are, as one commit of the metadata said.</summary>
-/// <remarks>Neighbouring segments are joined, so that two texts of the same layout are equal tables.</remarks>
+/// <summary>Maps a volume's offsets to device offsets, as of one metadata commit.</summary>
+/// <remarks>Adjacent segments are coalesced, so that two descriptions of the same layout yield equal segments.</remarks>
 public sealed class SegmentTable
 {
     readonly VolumeSegment[] segments;
@@ -49,7 +49,7 @@ public sealed class SegmentTable
 
     public ulong Seqno { get; }
 
-    /// <summary>Sum of the segments: where the volume ends for now.</summary>
+    /// <summary>The total length of the segments, which is the volume's current size.</summary>
     public long AllocatedBytes { get; }
 
     /// <summary>The pieces of a range of the volume, in order.</summary>
@@ -66,7 +66,9 @@ public sealed class SegmentTable
         }
     }
 
-    /// <summary>The first of <see cref="Locate"/>'s pieces, of a range that is not empty. It needs no iterator: each request of a guest asks.</summary>
+    /// <summary>
+    /// Returns the first of <see cref="Locate"/>'s pieces for a non-empty range. Every guest request calls this, so it avoids an iterator.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The range reaches outside the allocated part.</exception>
     public VolumeSegment FirstPiece(long offsetBytes, long lengthBytes)
     {
@@ -78,12 +80,12 @@ public sealed class SegmentTable
         return new(segment.Device, segment.DeviceOffsetBytes + inside, Math.Min(lengthBytes, segment.LengthBytes - inside));
     }
 
-    /// <summary>R12: does every byte allocated here lie at the same place in <paramref name="next"/>?</summary>
+    /// <summary>R12: whether <paramref name="next"/> maps every byte of this table to the same location.</summary>
     public bool IsPrefixOf(SegmentTable next) =>
         next.AllocatedBytes >= AllocatedBytes
         && next.Locate(0, AllocatedBytes).SequenceEqual(segments);
 
-    /// <summary>R12: why this must not replace the table that is live; null when it may.</summary>
+    /// <summary>R12: why this table must not replace the live one; null if it may.</summary>
     public (GrowRefusal Reason, string Why)? RefusalAfter(SegmentTable live)
     {
         if (Epoch < live.Epoch || Seqno < live.Seqno)
@@ -99,8 +101,10 @@ public sealed class SegmentTable
         return live.IsPrefixOf(this) ? null : (GrowRefusal.NotAPrefix, "data in use would be relocated");
     }
 
-    /// <summary>The last moment before bytes go out: is this piece inside a segment of the volume?</summary>
-    /// <remarks>A write one byte outside is another volume's data or the pool's metadata, so the arithmetic above is not trusted alone.</remarks>
+    /// <summary>Whether a piece is within one of the volume's segments. This is the last check before a write is issued.</summary>
+    /// <remarks>
+    /// A stray write would corrupt another volume or the pool's metadata, so the offset translation is verified independently.
+    /// </remarks>
     public bool Contains(VolumeSegment piece)
     {
         foreach (var segment in segments)

@@ -1,11 +1,13 @@
 namespace OvirtSpm.VolumeOps.Hooks;
 
-/// <summary>What hooks are told that happens. Programs of other people compare these words: they keep their meaning for ever.</summary>
+/// <summary>The operation names that are passed to hooks. Users' scripts match on them, so they must never change.</summary>
 static class HookVerb
 {
     public const string Activate = "activate", Deactivate = "deactivate", Import = "import", Upload = "upload", Move = "move", Departure = "departure";
 
-    /// <returns>Null for what changes no volume, and for an extend: a guest that waits for space must not wait for somebody's program.</returns>
+    /// <returns>
+    /// Null if the request runs no hooks. An extend runs none, because a guest that needs space must not wait for a script.
+    /// </returns>
     public static string? Of(IPoolRequest request) => request switch
     {
         CreateVolumeRequest => "create",
@@ -26,7 +28,7 @@ static class HookVerb
         _ => null,
     };
 
-    /// <summary>Of a request about a volume that is there.</summary>
+    /// <summary>The existing volume that a request refers to, if any.</summary>
     public static string? VolumeOf(IPoolRequest request) => request switch
     {
         DeleteVolumeRequest asked => asked.Volume,

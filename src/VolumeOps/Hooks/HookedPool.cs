@@ -2,8 +2,8 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.VolumeOps.Hooks;
 
-/// <summary>A pool whose changes hooks are told of.</summary>
-/// <param name="look">Answers what only reads.</param>
+/// <summary>Wraps a pool so that hooks run before and after its changes.</summary>
+/// <param name="look">Serves the read-only lookups that describe a change to the hooks.</param>
 sealed class HookedPool(IWorkingPool pool, PoolHooks hooks, IStoragePool look) : IWorkingPool
 {
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>

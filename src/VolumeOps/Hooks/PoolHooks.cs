@@ -1,36 +1,38 @@
 namespace OvirtSpm.VolumeOps.Hooks;
 
-/// <summary>Tells hooks of the changes of one pool, before and after. No lease and no lock is held meanwhile: a hook may ask the pool itself.</summary>
-/// <param name="pathOf">Where programs of this host find a volume; null where they do not.</param>
+/// <summary>
+/// Runs the hooks before and after each change to a pool. It holds no lease or lock while they run, so a hook may call the pool.
+/// </summary>
+/// <param name="pathOf">Returns a volume's path on this host, or null if it has none.</param>
 sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf = null)
 {
     readonly ToldHooks told = new();
 
-    /// <summary>For pools of which nobody is told.</summary>
+    /// <summary>An instance that runs no hooks.</summary>
     public static readonly PoolHooks None = new(null);
 
     /// <inheritdoc cref="IHooks.Exist"/>
     public bool Exist => hooks is { Exist: true };
 
-    /// <param name="look">Answers what only reads.</param>
-    /// <param name="act">Does what was asked.</param>
-    /// <param name="recall">R24: what a former SPM did for a request.</param>
+    /// <param name="look">Serves the read-only lookups that describe the change to the hooks.</param>
+    /// <param name="act">Performs the request.</param>
+    /// <param name="recall">R24: looks up the recorded state of a request, which a former SPM may have handled.</param>
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IStoragePool look, Func<Task<TReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
         HookVerb.Of(request) is not { } verb ? act()
         : RunAsync(verb, (request as ITaskRequest)?.Request, look, domain => DescribeAsync(verb, domain, request, look), act, stop, recall);
 
-    /// <summary>A volume that comes from outside.</summary>
+    /// <summary>Runs the hooks around an import or an upload.</summary>
     /// <inheritdoc cref="AskAsync"/>
     public Task<VolumeReply> MakeAsync(string verb, CreateVolumeRequest request, IStoragePool look, Func<Task<VolumeReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
         RunAsync(verb, request.Request, look, domain => NewAsync(verb, domain, request.Volume, request.Alias, look), act, stop, recall);
 
-    /// <summary>A volume that goes to another domain, or comes from one.</summary>
+    /// <summary>Runs the hooks around a move to or from another domain.</summary>
     /// <inheritdoc cref="AskAsync"/>
     public Task<VolumeReply> MoveAsync(string verb, string reference, string? id, IStoragePool look, Func<Task<VolumeReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
         RunAsync(verb, id, look, async domain => verb == HookVerb.Departure && await FindAsync(reference, look) is { } there ? await DescribeAsync(verb, domain, there)
             : Guid.TryParse(reference, out var uuid) ? new HookedChange(verb, domain, $"{uuid}", null, null) : new HookedChange(verb, domain, null, reference, null), act, stop, recall);
 
-    /// <param name="isActive">It is active on this host: asked again, nothing changes.</param>
+    /// <param name="isActive">Whether a volume is active on this host. No hooks run if it is already in the requested state.</param>
     public Task<ActivateVolumeReply> ActivateAsync(string reference, IStoragePool look, Func<VolumeReply, bool> isActive, Func<Task<ActivateVolumeReply>> act, CancellationToken stop) =>
         RunAsync(HookVerb.Activate, null, look, async domain => await FindAsync(reference, look) is { } there && !isActive(there) ? await DescribeAsync(HookVerb.Activate, domain, there) : null, act, stop);
 
@@ -38,7 +40,7 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
     public Task<VolumeReply> DeactivateAsync(string reference, IStoragePool look, Func<VolumeReply, bool> isActive, Func<Task<VolumeReply>> act, CancellationToken stop) =>
         RunAsync(HookVerb.Deactivate, null, look, async domain => await FindAsync(reference, look) is { } there && isActive(there) ? await DescribeAsync(HookVerb.Deactivate, domain, there) : null, act, stop);
 
-    /// <param name="describe">Null: nothing will change, and nobody is told.</param>
+    /// <param name="describe">Describes the change; null if nothing will change, in which case no hooks run.</param>
     async Task<T> RunAsync<T>(
         string verb, string? id, IStoragePool look, Func<string, Task<HookedChange?>> describe, Func<Task<T>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null)
     {
@@ -50,7 +52,7 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
         var change = await mine.BeforeAsync(async () =>
         {
             var known = id is not null && RequestId.TryParse(id, out var request) ? recall?.Invoke(request) : null;
-            // Another SPM told of it, and did it.
+            // Skip the hooks if the request has already finished, possibly under a former SPM, or will change nothing.
             if (known is { HasEnded: true } || await describe((await look.AskAsync(new GetDomainRequest(), stop: stop)).Domain) is not { } wanted)
             {
                 return null;
@@ -72,18 +74,20 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
     async Task<HookedChange?> DescribeAsync(string verb, string domain, IPoolRequest request, IStoragePool look) => request switch
     {
         CreateVolumeRequest asked => await NewAsync(verb, domain, asked.Volume, asked.Alias, look),
-        // Asked again it is the same; with something else it is a change.
+        // Adding a template again is a change only if its alias or URI differs.
         AddTemplateRequest asked => await FindAsync(asked.Template, look) is { } there && there.Alias == asked.Alias && there.From?.Uri == asked.Uri
             ? null : new HookedChange(verb, domain, asked.Template, asked.Alias, null),
         _ when HookVerb.VolumeOf(request) is { } reference => await FindAsync(reference, look) is { } there ? await DescribeAsync(verb, domain, there) : null,
         _ => new HookedChange(verb, domain, Volume: null, Alias: null, Path: null),
     };
 
-    /// <summary>The caller chose its uuid: one that is there was made by an earlier message.</summary>
+    /// <summary>
+    /// Describes a creation. The caller chooses the UUID, so an existing volume means a repeated request, which yields null.
+    /// </summary>
     static async Task<HookedChange?> NewAsync(string verb, string domain, string volume, string? alias, IStoragePool look) =>
         await FindAsync(volume, look) is null ? new HookedChange(verb, domain, volume, alias, null) : null;
 
-    /// <returns>Null when there is none, or several: the pool says so itself.</returns>
+    /// <returns>Null if no volume matches, or several do. The request itself reports that error.</returns>
     static async Task<VolumeReply?> FindAsync(string reference, IStoragePool look)
     {
         try
@@ -99,7 +103,7 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
     async Task<HookedChange> DescribeAsync(string verb, string domain, VolumeReply volume) =>
         new(verb, domain, volume.Volume, volume.Alias, pathOf is null ? null : await pathOf(volume));
 
-    /// <summary>What is left after a merge is another volume.</summary>
+    /// <summary>Updates the description from the reply, unless the reply is about another volume, as after a merge.</summary>
     async Task<HookedChange> NowAsync<T>(HookedChange change, T reply) => reply switch
     {
         ActivateVolumeReply active => change with { Path = active.Socket },

@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Hooks;
 
-/// <summary>Which requests hooks were told of: each is told once, however often it is sent.</summary>
+/// <summary>Remembers the hook runs of recent requests, so that a retried request does not run its hooks again.</summary>
 sealed class ToldHooks
 {
     const int Remembered = 1024;
@@ -9,7 +9,7 @@ sealed class ToldHooks
     readonly Dictionary<string, Told> requests = [];
     readonly Queue<string> order = [];
 
-    /// <param name="request">R24: its id; null for one that counts as new each time.</param>
+    /// <param name="request">The request id (R24). A request without one is always treated as new.</param>
     public Told Of(string? request)
     {
         if (request is null)
@@ -31,14 +31,17 @@ sealed class ToldHooks
         }
     }
 
-    /// <summary>One request.</summary>
+    /// <summary>The hook runs of one request.</summary>
     internal sealed class Told
     {
         readonly Lock gate = new();
         Task<HookedChange?>? before;
         Task? after;
 
-        /// <summary>What was refused stays refused: a message that comes twice must not take effect after its caller was told that it did not.</summary>
+        /// <summary>
+        /// Runs the before hooks once. A veto is remembered, so that a duplicate cannot take effect after the caller saw a refusal; other
+        /// failures are retried.
+        /// </summary>
         public Task<HookedChange?> BeforeAsync(Func<Task<HookedChange?>> tell)
         {
             lock (gate)
@@ -60,7 +63,7 @@ sealed class ToldHooks
             }
         }
 
-        /// <summary>Outside the lock: whoever asks next must find this task.</summary>
+        /// <summary>Yields first, so that the hooks run outside the lock and the next caller finds this task.</summary>
         static async Task<T> LaterAsync<T>(Func<Task<T>> tell)
         {
             await Task.Yield();

@@ -2,7 +2,9 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>An image that is still being unpacked, so that its upload can begin. No volume is completed before it is checked.</summary>
+/// <summary>
+/// An image whose upload starts while it is still being unpacked. The volume is completed only after the image is validated.
+/// </summary>
 /// <param name="File">Only appended to, so what has been read stays valid. A read waits for its bytes.</param>
 /// <param name="Extents">Where the parts of the disk are in the file.</param>
 sealed record ArrivingImage(long VirtualSizeBytes, IImageArea File, IAsyncEnumerable<MapExtent> Extents)
@@ -10,7 +12,7 @@ sealed record ArrivingImage(long VirtualSizeBytes, IImageArea File, IAsyncEnumer
     public static ArrivingImage Raw(IImageArea file, long sizeBytes) =>
         new(sizeBytes, file, new[] { new MapExtent(0, sizeBytes, MapKind.Data, 0) }.ToAsyncEnumerable());
 
-    /// <returns>Null if the checks are going to refuse it.</returns>
+    /// <returns>Null if the image will fail validation.</returns>
     public static async Task<ArrivingImage?> Qcow2Async(IImageArea file)
     {
         try

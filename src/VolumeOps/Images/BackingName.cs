@@ -3,15 +3,19 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Does the name of a backing file in a volume's header mean a volume, or any other file of the host?</summary>
+/// <summary>
+/// Determines whether the backing file name in a volume's header refers to a volume, as opposed to some other file on the host.
+/// </summary>
 /// <remarks>
-/// This program and oVirt write the parent's uuid. Older oVirt wrote <c>../image/volume</c>, and each live merge put another <c>../image/</c>
-/// before it (VDSM, storage/volume.py, getBackingVolumePath). A live commit or stream job writes what its QEMU has open, as QEMU 7.2 does it:
+/// ovirt-spm and oVirt write the parent's UUID. Older oVirt releases wrote <c>../image/volume</c>, and each live merge prepended another
+/// <c>../image/</c> (VDSM, storage/volume.py, getBackingVolumePath). A live commit or stream job writes the name that its QEMU has open.
+/// With QEMU 7.2, the forms are:
 /// <code>
 /// nbd+unix:///VOLUME?socket=…      /dev/DOMAIN/VOLUME      /dev/mapper/DOMAIN-VOLUME-spm, with its hyphens doubled
 /// /…/DOMAIN/images/IMAGE/VOLUME
 /// json:{"driver": "qcow2", "file": {"driver": "nbd", "export": VOLUME, "server.type": "unix", "server.path": …}, "backing": {…}}
-/// </code></remarks>
+/// </code>
+/// </remarks>
 static partial class BackingName
 {
     const string Uuid = "[0-9a-fA-F]{8}(?:--?[0-9a-fA-F]{4}){3}--?[0-9a-fA-F]{12}";
@@ -33,7 +37,7 @@ static partial class BackingName
         }
     }
 
-    /// <summary>Only what is known to be harmless: an option of another driver may name a file, too.</summary>
+    /// <summary>Accepts only options that are known to be harmless, because those of other drivers could also name files.</summary>
     static bool IsVolumeNode(JsonElement node) => node.ValueKind == JsonValueKind.Object && node.EnumerateObject().All(option => option.Name switch
     {
         "file" or "backing" => IsVolumeNode(option.Value),

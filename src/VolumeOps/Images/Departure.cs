@@ -1,6 +1,8 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>A chain on its way to another domain: kept as it is, and read piece by piece, until that domain's SPM has it whole, or goes silent.</summary>
+/// <summary>
+/// The source side of a move to another domain. It serves reads from the held chain until the target's SPM confirms its copy or times out.
+/// </summary>
 sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
 {
     readonly DiskSession<ILeavingChain> session = new("a move to another domain", idleLimit, clock);
@@ -8,28 +10,30 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
     /// <inheritdoc cref="DepartureRequest.Stays"/>
     public bool Stays { get; init; }
 
-    /// <summary>Completes when it is held, and can be read.</summary>
+    /// <summary>Completes when the chain is held and can be read.</summary>
     public Task Opened => session.Opened;
 
-    /// <summary>From <see cref="Opened"/> on.</summary>
+    /// <summary>Available once <see cref="Opened"/> has completed.</summary>
     public ILeavingChain? Chain { get; private set; }
 
     public long SizeBytes => Chain?.Volumes.Sum(volume => volume.AllocatedBytes) ?? 0;
 
-    /// <summary>Returns when the other domain has it: from there on it goes.</summary>
+    /// <summary>Serves reads until the target confirms its copy. The caller may then remove the chain.</summary>
     public Task RunAsync(ILeavingChain leaving, Func<bool> holds, CancellationToken stop)
     {
         Chain = leaving;
         return session.RunAsync(leaving, holds, stop);
     }
 
-    /// <summary>It is whole elsewhere. Asked again, as whoever got no answer does, it changes nothing.</summary>
+    /// <summary>Confirms that the target has a complete copy. Idempotent, so that the target can retry after a lost reply.</summary>
     public void Finish() => session.Finish();
 
-    /// <summary>Somebody still wants it: what arrived is read back there for as long as that takes, and nothing is read here meanwhile.</summary>
+    /// <summary>
+    /// Resets the idle timer. The target needs this while it verifies its copy, because it sends no reads during that time.
+    /// </summary>
     public void Hear() => session.Hear();
 
-    /// <exception cref="Refusal">It is not part of the chain.</exception>
+    /// <exception cref="Refusal">The volume is not part of the chain.</exception>
     public MovedVolume Volume(Guid volume) => Chain?.Volumes.FirstOrDefault(one => one.Uuid == volume)
         ?? throw Refusal.NotFound($"volume {volume} is not part of this move.");
 

@@ -2,14 +2,14 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What differs from a former state of a disk, as a qcow2 that is laid over a copy of that state.</summary>
+/// <summary>Writes the changes since an earlier state of a disk as a qcow2 overlay for a copy of that state.</summary>
 static class DifferenceImage
 {
     const int PieceBytes = 4 << 20;
 
-    /// <param name="file">Empty, and can be written at any place.</param>
+    /// <param name="file">An empty, seekable stream.</param>
     /// <param name="runs">All of the disk in order, without gaps.</param>
-    /// <param name="read">Asked for nothing that is as it was, but for what shares a cluster with a change.</param>
+    /// <param name="read">Reads the disk. Unchanged data is read only from clusters that contain a boundary between runs.</param>
     /// <param name="isIncrement">False where the former state is an empty disk.</param>
     public static async Task WriteAsync(
         Stream file, long sizeBytes, IReadOnlyList<DiskRun> runs, Func<long, Memory<byte>, Task> read, IProgress<double> progress,
@@ -37,7 +37,7 @@ static class DifferenceImage
         progress.Report(1);
     }
 
-    /// <summary>A cluster of the image is all new or not there, so one in which two runs meet is read whole.</summary>
+    /// <summary>Aligns the runs to clusters. The overlay stores whole clusters, so one in which two runs meet is treated as data.</summary>
     internal static IEnumerable<DiskRun> OnClusters(IReadOnlyList<DiskRun> runs, long sizeBytes)
     {
         const int cluster = Qcow2Writer.ClusterBytes;

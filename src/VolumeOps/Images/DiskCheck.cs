@@ -1,11 +1,10 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Whether a guest of this host could have a volume: asked before one is stopped elsewhere. Writes nothing.</summary>
+/// <summary>Checks that this host could open a disk, for example before its guest is stopped on another host. Writes nothing.</summary>
 static class DiskCheck
 {
     /// <param name="all">The pool's volumes.</param>
-    /// <param name="faultAsync">Looks at one volume as this host sees it: why it cannot be opened; null when it can.</param>
-    /// <exception cref="Refusal">There is no such volume.</exception>
+    /// <param name="faultAsync">Returns why this host cannot open a volume, or null if it can.</param>
     public static async Task<CheckReport> RunAsync(VolumeInfo volume, IReadOnlyList<VolumeInfo> all, Func<VolumeInfo, Task<string?>> faultAsync)
     {
         var findings = new List<Finding>();

@@ -30,7 +30,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
             try
             {
                 using var locked = work.LockLeaving(snapshot);
-                // It was not locked in between: it may have become a template, or the parent of a new volume.
+                // The snapshot was unlocked until here, so it may have become a template or the parent of a new volume.
                 if (work.Find(snapshot.Uuid) is not { } now || !BelongsOnlyTo(top, now, child: null))
                 {
                     break;
@@ -47,11 +47,11 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         return total;
     }
 
-    /// <returns>The newest first.</returns>
+    /// <returns>The snapshots that belong only to this disk, newest first.</returns>
     List<VolumeInfo> SnapshotsOf(VolumeInfo top)
     {
         List<VolumeInfo> snapshots = [];
-        // Below a volume whose creation did not complete is the disk itself. One with children is refused, so there is no loop.
+        // The parent of an unfinished volume is the disk itself, and must be kept. Excluding a top with children also rules out a cycle.
         if (top.Tags.Initializing || work.ChildrenOf(top).Count > 0)
         {
             return snapshots;
@@ -63,7 +63,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         return snapshots;
     }
 
-    /// <param name="child">The only volume that may depend on it.</param>
+    /// <param name="child">The only child that the layer may have.</param>
     bool BelongsOnlyTo(VolumeInfo top, VolumeInfo layer, Guid? child) =>
         layer.Uuid != Guid.Empty && layer.Slot is { Role: not VolumeRole.Shared } slot && slot.Image == top.Slot?.Image
         && work.ChildrenOf(layer).All(other => other.Uuid == child);
@@ -90,7 +90,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         await LiveMarks.RefuseInWorkAsync(work, volume);
         if (work.IsMerging(volume))
         {
-            // Half of it may be in its parent, which would be unreadable without it.
+            // The parent may already contain part of this volume's data, and would be inconsistent without it.
             throw Refusal.Unavailable($"volume {volume.Name} is being merged into its parent and will be deleted by the merge. "
                 + "'spm journal show' shows what the merge is waiting for.");
         }

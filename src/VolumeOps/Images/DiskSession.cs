@@ -1,8 +1,10 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>A disk that is open for somebody's requests until they are through, are cancelled, or go silent for <paramref name="idleLimit"/>.</summary>
-/// <typeparam name="T">What the requests are for.</typeparam>
-/// <param name="what">For people: "an upload".</param>
+/// <summary>
+/// Keeps a disk open for a client's requests until the session is finished, cancelled, or idle for <paramref name="idleLimit"/>.
+/// </summary>
+/// <typeparam name="T">The disk or chain that the requests operate on.</typeparam>
+/// <param name="what">The operation's name in error messages, such as "an upload".</param>
 sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock) where T : class
 {
     static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
@@ -15,11 +17,11 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     int inFlight;
     long heard = clock.GetTimestamp();
 
-    /// <summary>Completes when requests are taken.</summary>
+    /// <summary>Completes when the session starts accepting requests.</summary>
     public Task Opened => opened.Task;
 
-    /// <summary>Returns when it was finished, and nobody uses the disk any more; throws when it ended in another way.</summary>
-    /// <param name="mayGoOn">The SPM's fence: from its deadline on the disk is another host's to change.</param>
+    /// <summary>Returns after <see cref="Finish"/>, once no request is in flight. Throws if the session ends in any other way.</summary>
+    /// <param name="mayGoOn">The SPM's fence. After its deadline, another host may change the disk.</param>
     public async Task RunAsync(T target, Func<bool> mayGoOn, CancellationToken stop)
     {
         lock (gate)
@@ -50,13 +52,13 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         }
         finally
         {
-            // R13: whoever is in the middle of a request is waited for; then nobody but the owner has the disk.
+            // R13: wait for the requests in flight, so that the caller regains exclusive use of the disk.
             await CloseAsync();
         }
     }
 
-    /// <summary>No request is taken after this one; those under way are waited for. Finished before, it stays so.</summary>
-    /// <param name="judge">Refuses, and then it goes on.</param>
+    /// <summary>Stops accepting requests; those in flight still complete. Idempotent.</summary>
+    /// <param name="judge">A precondition check. If it throws, the session stays open.</param>
     public void Finish(Action? judge = null)
     {
         lock (gate)
@@ -72,7 +74,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         }
     }
 
-    /// <summary>Somebody is still there.</summary>
+    /// <summary>Resets the idle timer.</summary>
     public void Hear()
     {
         lock (gate)
@@ -98,7 +100,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         try
         {
             var result = await use(mine);
-            // Asked afterwards: what was read beyond the deadline may be half of another SPM's change.
+            // Check the fence afterwards: data read after the deadline may include part of another SPM's change.
             return holds() ? result : throw TermEnded();
         }
         finally
@@ -115,7 +117,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         }
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>The caller must hold the lock.</summary>
     T Disk() => closed ? throw (holds() ? Refusal.Conflict($"{what} is closed and accepts no more requests.") : TermEnded())
         : disk ?? throw Refusal.Unavailable($"{what} is being prepared; try again in a moment.");
 

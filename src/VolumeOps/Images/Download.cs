@@ -1,11 +1,11 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>A disk that goes out piece by piece; it stays as it is for as long as that takes.</summary>
+/// <summary>A session in which a client reads a disk in pieces. The disk does not change until the session ends.</summary>
 sealed class Download(TimeSpan idleLimit, TimeProvider clock)
 {
     readonly DiskSession<IRawDisk> session = new("a download", idleLimit, clock);
 
-    /// <summary>A former state that whoever reads has already; null: none.</summary>
+    /// <summary>An earlier state of the disk that the client already has; null for a full download.</summary>
     public string? Since { get; init; }
 
     public Task Opened => session.Opened;

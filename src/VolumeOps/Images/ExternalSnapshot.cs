@@ -20,7 +20,7 @@ static class ExternalSnapshot
         }
     }
 
-    /// <summary>A clause about the volume, with the remedy.</summary>
+    /// <summary>The part of an error message that describes the problem and its remedy.</summary>
     public static string Fault(string path) =>
         $"its latest data is in {path}, an external snapshot that is not part of the pool. "
         + "Merge that file ('virsh blockcommit --active --pivot', or 'qemu-img commit' while the guest is off), then remove it";

@@ -1,10 +1,10 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Whether a guest may be given a volume.</summary>
+/// <summary>Validates that a volume and its backing chain can be given to a guest.</summary>
 static class GuestDisk
 {
-    /// <param name="all">The pool's volumes, with it.</param>
-    /// <exception cref="Refusal">It may not.</exception>
+    /// <param name="all">All volumes of the pool, including this one.</param>
+    /// <exception cref="Refusal">The volume cannot be used with this access mode.</exception>
     public static VolumeInfo Usable(VolumeInfo volume, bool readOnly, IEnumerable<VolumeInfo> all)
     {
         if (!volume.IsUsable)
@@ -13,7 +13,8 @@ static class GuestDisk
         }
         if (volume.Slot is { Format: VolumeFormat.Raw } && volume.Has(VolumeProblemKind.SizeMismatch))
         {
-            // Its guest would read zeros where its data were. No step of ours leaves that behind: the volume grows first.
+            // The guest would read zeros in place of its data. An interrupted resize cannot cause this, because it extends the volume
+            // first.
             throw Refusal.Conflict($"volume {volume.Name} cannot be used: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
         if (!readOnly && volume.Slot!.Role == VolumeRole.Shared)
@@ -21,7 +22,7 @@ static class GuestDisk
             throw Refusal.Conflict(
                 $"volume {volume.Name} is a read-only template. Create a disk from it with 'spm volume create --parent {volume.Name}'.");
         }
-        // Its children read through it: what is written to it now would appear in each of them.
+        // A parent must stay read-only, because writes to it would show through in all its children.
         return !readOnly && ImageChain.ChildrenOf(volume.Uuid, all) is [var child, ..]
             ? throw Refusal.Conflict($"volume {volume.Name} is the parent of {child.Name}, which would see every write; activate {child.Name} instead.")
             : volume;
@@ -31,8 +32,8 @@ static class GuestDisk
     public static IReadOnlyList<VolumeInfo> Chain(VolumeInfo volume, IEnumerable<VolumeInfo> all) =>
         Chain(volume, uuid => all.FirstOrDefault(other => other.Uuid == uuid));
 
-    /// <summary>It and all below it, it first.</summary>
-    /// <exception cref="Refusal">Something is wrong with one of them.</exception>
+    /// <summary>Returns the volume's backing chain, starting with the volume itself.</summary>
+    /// <exception cref="Refusal">The chain is broken or half merged, or one of its volumes is part of a live operation.</exception>
     public static IReadOnlyList<VolumeInfo> Chain(VolumeInfo volume, Func<Guid, VolumeInfo?> find)
     {
         if (volume.WhyNotAlone is { } why)

@@ -1,17 +1,17 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What brings disks into a pool and out of it: through a node, or straight on the LUN.</summary>
-/// <exception cref="Refusal">What failed, why, and what to do.</exception>
+/// <summary>Imports disks into a pool and exports them, either through a node or directly on the storage.</summary>
+/// <exception cref="Refusal">The transfer failed; the message gives the cause and a remedy.</exception>
 interface IFileTransfer : IAsyncDisposable
 {
-    /// <summary>Makes a volume of what a file reads as. Until it is full nobody sees it; stopped, it is taken back.</summary>
+    /// <summary>Creates a volume from an image file. The volume is unusable until it is complete, and is removed on cancellation.</summary>
     Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop);
 
-    /// <summary>Writes what a volume reads as, its whole chain, into a new file.</summary>
-    /// <param name="path">Absolute; what is there when this fails is the caller's to remove.</param>
+    /// <summary>Writes the guest-visible contents of a volume, including its backing chain, to a new file.</summary>
+    /// <param name="path">An absolute path. After a failure, the caller must remove the partial file.</param>
     Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop);
 
-    /// <summary>Writes what differs from a former state of the same disk into a new qcow2, which is laid over a copy of that state.</summary>
+    /// <summary>Writes the changes since an earlier state of the disk to a new qcow2 overlay for a copy of that state.</summary>
     /// <inheritdoc cref="ExportAsync"/>
     Task ExportSinceAsync(string reference, string since, string path, IProgress<double> progress, CancellationToken stop) => throw ImageExport.WholeOnly;
 }

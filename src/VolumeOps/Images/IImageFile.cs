@@ -5,16 +5,16 @@ namespace OvirtSpm.VolumeOps.Images;
 /// <summary>An image that was opened by its path, for reading.</summary>
 public interface IImageFile : IImageArea, IDisposable
 {
-    /// <summary>Is there anything but zeros at this place, and up to where is that so? Where nothing is known everything is data.</summary>
+    /// <summary>Whether the run at this offset may contain nonzero data, and where it ends. Unknown ranges count as data.</summary>
     (bool IsData, long EndBytes) RunAt(long offsetBytes) => (true, SizeBytes);
 
-    /// <summary>From here on no program of QEMU begins to write it.</summary>
-    /// <returns>False: one has it open for writing already.</returns>
+    /// <summary>Locks the file so that QEMU and its tools cannot open it for writing.</summary>
+    /// <returns>False if one of them already has it open for writing.</returns>
     bool TryKeepWritersAway() => true;
 
-    /// <summary>Was it written since it was opened? Where that cannot be told it was not.</summary>
+    /// <summary>Whether the image was modified since it was opened; false if that cannot be detected.</summary>
     bool HasChanged => false;
 
-    /// <summary>Tells what it holds now from what it holds after a change; null where nothing does.</summary>
+    /// <summary>A version stamp that changes when the contents change; null if none is available.</summary>
     string? Edition => null;
 }

@@ -2,46 +2,50 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Port: work on the content of images that no guest uses. Chains are given from the leaf to the base.</summary>
+/// <summary>Port: operations on the contents of images that no guest is using. Chains are ordered from the leaf to the base.</summary>
 /// <remarks>
-/// The tools behind it see the layers named here and nothing else: names of backing and data files inside an image are never followed.
-/// Every write asks first (R13). What a call has issued has returned when the call ends, however it ends.
+/// The tools can access only the layers that are passed in: backing and data file names inside an image are never followed. The fence is
+/// checked before every write (R13). When a call returns or throws, all of its I/O has completed.
 /// </remarks>
 /// <exception cref="Refusal">A tool is missing or failed, the content is not what was declared, or writing was no longer allowed.</exception>
 interface IImageTool
 {
-    /// <summary>Refuses layers whose headers name other files, or cannot be believed. Every other call does so, too; this one is for what must be
-    /// known before the first step of an operation.</summary>
+    /// <summary>
+    /// Rejects layers whose headers are invalid or reference other files. The other methods do this too; call this one to fail before the
+    /// first step of an operation.
+    /// </summary>
     Task CheckAsync(IReadOnlyList<ImageLayer> layers);
 
-    /// <summary>How many bytes a volume needs to hold what the chain reads as.</summary>
+    /// <summary>Computes the volume size needed for a flattened copy of the chain.</summary>
     Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop);
 
     /// <summary>Where the last used cluster of a cow volume ends.</summary>
     /// <remarks>The space after it is released, so the whole image is checked: <see cref="Qcow2End"/> is not enough.</remarks>
     Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop);
 
-    /// <summary>Where the lower of two layers ends at most when it has taken in what the upper one holds.</summary>
-    /// <param name="capacityBytes">The disk it will have.</param>
+    /// <summary>Computes an upper bound for the end offset of the lower layer after the upper one is merged into it.</summary>
+    /// <param name="capacityBytes">The lower layer's virtual size after the merge.</param>
     Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop);
 
     /// <inheritdoc cref="Qcow2Union.DataBytesAsync"/>
     Task<long> DataBytesAsync(ImageLayer image);
 
-    /// <summary>Writes what the first layer holds into the second one. Done again after an interruption it ends the same.</summary>
+    /// <summary>Commits the data of the first layer into the second. Safe to repeat after an interruption.</summary>
     Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 
     /// <summary>Copies what the first layer reads from the second into the first. No header changes.</summary>
     Task PullAsync(IReadOnlyList<ImageLayer> chain, GrowLayer grow, Func<bool> mayWrite, IProgress<double> progress);
 
-    /// <summary>Writes what the chain reads as into an empty image.</summary>
-    /// <param name="grow">As for <see cref="IImageTransfer"/>.</param>
+    /// <summary>Copies the chain's guest-visible contents into an empty image.</summary>
+    /// <param name="grow">Extends the target when the image outgrows its extents; null if it needs no more.</param>
     Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 
-    /// <summary>Makes a cow image's disk at least so large. Bitmaps of changed blocks that no program can use any more are removed.</summary>
-    /// <returns>The size it has then.</returns>
+    /// <summary>
+    /// Grows a qcow2 image's virtual size to at least this capacity, and removes dirty bitmaps that have become unusable.
+    /// </summary>
+    /// <returns>The resulting virtual size.</returns>
     Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop);
 
-    /// <summary>Writes another name of its parent into a cow image; null for none. The content is not touched.</summary>
+    /// <summary>Sets the backing file name of a qcow2 image, or clears it if the parent is null. The data is not changed.</summary>
     Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop);
 }

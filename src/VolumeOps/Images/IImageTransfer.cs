@@ -1,29 +1,31 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Port: contents that come into the pool or leave it. As for <see cref="IImageTool"/>, no name inside an image is followed.</summary>
+/// <summary>
+/// Port: imports and exports image contents. As in <see cref="IImageTool"/>, file names inside an image are never followed.
+/// </summary>
 /// <exception cref="Refusal">A tool is missing or failed, the content is not what was declared, or writing was no longer allowed.</exception>
 interface IImageTransfer
 {
-    /// <summary>How many bytes a volume needs to hold what the source reads as.</summary>
+    /// <summary>Computes the volume size needed for the source's contents.</summary>
     Task<long> MeasureAsync(ImageSource source, VolumeFormat target, CancellationToken stop);
 
-    /// <summary>Writes what the source reads as into an empty image.</summary>
-    /// <param name="grow">Asked for more extents when the image reaches the end of those it has; null for one that has all it needs.</param>
-    /// <param name="mayWrite">R13: asked before every write.</param>
+    /// <summary>Copies the source's guest-visible contents into an empty image.</summary>
+    /// <param name="grow">Extends the target when the image outgrows its extents; null if it needs no more.</param>
+    /// <param name="mayWrite">R13: checked before every write.</param>
     Task ImportAsync(ImageSource source, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 
-    /// <summary>Opens an empty image to be written as the disk that it is.</summary>
+    /// <summary>Opens an empty image for writing at guest offsets.</summary>
     /// <param name="grow">As for <see cref="ImportAsync"/>.</param>
     Task<IRawDisk> OpenAsync(ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, CancellationToken stop);
 
-    /// <summary>Opens what a chain reads as, for reading.</summary>
+    /// <summary>Opens a chain for reading at guest offsets.</summary>
     Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain, CancellationToken stop);
 
-    /// <summary>Writes what the chain reads as into a new file, with holes where it reads as zeros.</summary>
-    /// <param name="path">Does not exist; when this fails the caller removes what is there.</param>
+    /// <summary>Writes the chain's guest-visible contents to a new sparse file.</summary>
+    /// <param name="path">Must not exist yet. After a failure, the caller must remove the partial file.</param>
     Task ExportAsync(IReadOnlyList<ImageLayer> chain, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop);
 }
 
 /// <returns>All segments of the volume, once it has at least these bytes.</returns>
-/// <exception cref="Refusal">It does not get them.</exception>
+/// <exception cref="Refusal">The volume cannot be extended.</exception>
 delegate Task<IReadOnlyList<SegmentReply>> GrowLayer(long bytes);

@@ -1,14 +1,20 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Port: the pool that a volume leaves, as its SPM of now sees it.</summary>
+/// <summary>Port: the source pool of a move, as seen by its current SPM.</summary>
 interface IMoveSource
 {
     Guid Domain { get; }
 
-    /// <summary>Lets a volume and all below it go, once it is whole elsewhere.</summary>
-    /// <param name="copy">While it runs nobody activates or changes any of it. What it throws is thrown, and everything stays.</param>
-    /// <returns>True: the removal is committed. False: its SPM, under its fence, has no such volume, and nothing was copied.</returns>
-    /// <exception cref="Refusal">It is not let go; thrown after <paramref name="copy"/> returned: whether it is gone is not known.</exception>
+    /// <summary>Holds a volume and its snapshots while they are copied, and then removes them from the source.</summary>
+    /// <param name="copy">
+    /// Copies the chain, which cannot be activated or changed meanwhile. An exception propagates, and nothing is removed.
+    /// </param>
+    /// <returns>
+    /// True if the removal is committed. False if the SPM, with its fence still open, found no such volume; nothing was copied.
+    /// </returns>
+    /// <exception cref="Refusal">
+    /// The move was refused. If <paramref name="copy"/> had already completed, the outcome of the removal is unknown.
+    /// </exception>
     Task<bool> DepartAsync(string reference, Func<ILeavingChain, Task> copy);
 
     /// <summary>R48: what the source has recorded about a departure; null if nothing.</summary>
@@ -18,16 +24,16 @@ interface IMoveSource
     Task LendAsync(string reference, Func<ILeavingChain, Task> copy);
 }
 
-/// <summary>What leaves.</summary>
+/// <summary>The volumes that are being moved or copied out of the source domain.</summary>
 interface ILeavingChain
 {
     /// <summary>The id under which the source records the removal; null if the volumes stay there.</summary>
     RequestId? Departure { get; }
 
-    /// <summary>Of its domain.</summary>
+    /// <summary>The extent size of the source domain.</summary>
     long ExtentBytes { get; }
 
-    /// <summary>Leaf first.</summary>
+    /// <summary>The chain's volumes, leaf first.</summary>
     IReadOnlyList<MovedVolume> Volumes { get; }
 
     /// <summary>The template below the volumes, which stays in its domain.</summary>

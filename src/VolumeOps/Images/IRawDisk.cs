@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Port: what an image reads as, byte for byte, whatever its format.</summary>
+/// <summary>Port: the guest-visible contents of an image of any format.</summary>
 /// <exception cref="Refusal">The storage or the tool failed, the pool is full, or writing is no longer allowed.</exception>
 interface IRawDisk : IAsyncDisposable
 {
@@ -12,13 +12,13 @@ interface IRawDisk : IAsyncDisposable
 
     Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop);
 
-    /// <summary>Everything written before is whole in the image, also if the tool is killed afterwards.</summary>
+    /// <summary>Makes all earlier writes durable in the image, even if the tool is killed afterwards.</summary>
     Task FlushAsync(CancellationToken stop);
 
-    /// <summary>All of it in order, without gaps.</summary>
+    /// <summary>Maps the whole disk as ordered, contiguous runs.</summary>
     Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop);
 }
 
-/// <param name="Zero">Reads as zeros, without looking; what is not known is data.</param>
-/// <param name="Same">As in the former state that was named when the disk was opened.</param>
+/// <param name="Zero">The run is known to read as zeros without reading it. Unknown ranges count as data.</param>
+/// <param name="Same">The run is unchanged since the earlier state that was specified when the disk was opened.</param>
 readonly record struct DiskRun(long Start, long Length, bool Zero, bool Same = false);

@@ -2,13 +2,13 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Changes of volumes that no guest uses.</summary>
+/// <summary>Dispatches offline changes to volumes: resizes, reductions, merges and metadata updates.</summary>
 sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy policy)
 {
-    /// <summary>How those of several steps are brought to their end.</summary>
+    /// <summary>The recovery rules for the changes that take several steps.</summary>
     public IEnumerable<IRecoveryRule> Rules => [new MergeRule(work, Merge), new ResizeRule(work, Resize)];
 
-    /// <summary>The kind of those that the journal knows; null for what is one write.</summary>
+    /// <summary>The journal's operation kind for a change; null if it is not journaled as an operation.</summary>
     public static OperationKind? KindOf(VolumeChange change) => change switch
     {
         VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Squash => OperationKind.Merge,
@@ -37,7 +37,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
         };
     }
 
-    /// <summary>Parents whose only child was taken back.</summary>
+    /// <summary>Restores the leaf role of internal volumes without children, such as those whose only child was rolled back.</summary>
     public async Task TidyRolesAsync()
     {
         foreach (var volume in work.Volumes.Where(volume => volume.Slot is { Role: VolumeRole.Internal } && work.ChildrenOf(volume).Count == 0))
@@ -49,7 +49,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             }
             catch (Refusal)
             {
-                // Somebody makes a snapshot of it right now: then it is none.
+                // Another operation has locked the volume, and may be giving it a child.
             }
         }
     }
@@ -60,7 +60,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
         ImageMerge.Check(work, upper);
         if (!lower.Slot!.IsSnapshot())
         {
-            // So that its name goes, and not the disk's.
+            // Label the lower volume as a snapshot, so that the merged volume takes the disk's name.
             using var locked = work.Locks.Take([lower.Uuid]);
             await work.WriteSlotAsync(lower, slot => slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds));
         }

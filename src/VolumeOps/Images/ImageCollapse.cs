@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Writes a whole chain into its base: one merge after the other, from below.</summary>
+/// <summary>Collapses a chain into its base by successive merges, from the bottom up.</summary>
 /// <remarks>
-/// Each merge is whole by itself, and between two of them the chain is one that is shorter: a crash costs the rest, which asking again does.
-/// The request's id goes with the last one, which is the volume itself: only then is it done.
+/// Each merge is a recoverable operation that leaves a valid, shorter chain, so after a crash a retry performs the remaining merges. The
+/// request id is recorded only with the last merge, which completes the request.
 /// </remarks>
 sealed class ImageCollapse(ImageWork work, ImageMerge merge)
 {
@@ -24,7 +24,7 @@ sealed class ImageCollapse(ImageWork work, ImageMerge merge)
         return work.Find(volume.Name);
     }
 
-    /// <summary>All of it before the first byte: half a collapse is nobody's wish.</summary>
+    /// <summary>Validates the whole chain before the first merge, to avoid a partial collapse.</summary>
     void Check(VolumeInfo volume, IReadOnlyList<VolumeInfo> chain)
     {
         foreach (var one in chain)
@@ -45,7 +45,7 @@ sealed class ImageCollapse(ImageWork work, ImageMerge merge)
         }
     }
 
-    /// <summary>One merge's share of the whole.</summary>
+    /// <summary>Scales the progress of one merge to its share of the collapse.</summary>
     sealed class OneOf(IProgress<double> whole, int done, int merges) : IProgress<double>
     {
         public void Report(double value) => whole.Report((done + value) / merges);

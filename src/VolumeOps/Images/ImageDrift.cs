@@ -69,7 +69,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
     async Task<Qcow2Sizes?> FlatSizesAsync(VolumeInfo volume) => Settled(volume) is { } slot && slot.IsFlatCow()
         && await imager.SizesAsync(work.Layer(volume)) is var sizes && slot.Following(sizes) != slot ? sizes : null;
 
-    /// <remarks>A marked volume or an open operation has its own order of header and record.</remarks>
+    /// <remarks>Marked volumes and open operations are skipped, because they update the header and the slot in their own order.</remarks>
     VolumeSlot? Settled(VolumeInfo volume) => volume is { IsUsable: true, Mark: null } && !work.IsInUse(volume) ? volume.Slot : null;
 
     VolumeInfo? Find(string reference)

@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What a volume reads as, its whole chain, while nobody writes it: taken out, or only measured.</summary>
+/// <summary>Exports, downloads or measures the contents of a volume's chain, while keeping writers out.</summary>
 sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy policy)
 {
-    /// <summary>What is asked for changes only.</summary>
+    /// <summary>The error for an incremental export, which shared domains do not support.</summary>
     public static Refusal WholeOnly => Refusal.Unsupported(
         "--since requires a domain on local storage. A volume in a shared domain is always exported in full: omit --since. " +
         "While its guest is running, 'spm volume backup --since' copies only the changes.");
@@ -21,7 +21,7 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
         return SizeRequirement.Of(chain[0].Slot!.CapacityBytes, needed, policy, work.ExtentBytes);
     });
 
-    /// <summary>Until whoever reads says that it was all, or nothing was read for a long time.</summary>
+    /// <summary>Serves the download until the client finishes it or the session times out.</summary>
     public Task<VolumeReply> DownloadAsync(string reference, Download download, Func<VolumeInfo, VolumeReply> describe, CancellationToken stop) => download.Since is not null ? throw WholeOnly : OnChainAsync(reference, async chain =>
     {
         await using var disk = await imager.Transfer.OpenAsync([.. chain.Select(work.Layer)], stop);
@@ -29,7 +29,9 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
         return describe(chain[0]);
     });
 
-    /// <summary>R10: with an entry in the activation map, unless nobody can write it: what is read is one moment of the disk.</summary>
+    /// <summary>
+    /// R10: unless the volume is immutable, an activation map entry keeps writers out, so that the action reads a consistent disk.
+    /// </summary>
     async Task<T> OnChainAsync<T>(string reference, Func<IReadOnlyList<VolumeInfo>, Task<T>> act)
     {
         await new ImageDrift(work, imager).BeforeAsync(reference);
@@ -37,7 +39,7 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
         await using var kept = await origin.KeepAsync(work);
         origin.Recheck(work);
         var result = await act(origin.Chain);
-        // Templates and parents are kept by this SPM's word alone: read to the end under a term that still lasts, or not at all.
+        // Only this SPM's in-memory locks protect templates and parents, so the result is valid only if the term is still in effect.
         work.Fenced(reference);
         return result;
     }

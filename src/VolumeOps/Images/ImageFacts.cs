@@ -2,7 +2,7 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What a person says of a volume against what an interrupted operation left there: one write of its slot.</summary>
+/// <summary>Lets an operator override a volume's description, legality or generation, for example after an interrupted operation.</summary>
 sealed class ImageFacts(ImageWork work)
 {
     public async Task<VolumeInfo> SetAsync(VolumeInfo volume, VolumeChange.Set change)
@@ -19,7 +19,7 @@ sealed class ImageFacts(ImageWork work)
             _ => throw Refusal.Invalid($"legality '{change.Legality}' is unknown; use 'legal' or 'illegal'."),
         };
         using var locked = work.Locks.Take([volume.Uuid]);
-        // A description changes nothing for a guest; what makes a volume unusable, or usable, waits until nobody uses it.
+        // A description does not affect guests, but a change of legality or generation requires that no host is using the volume.
         await using var hold = legality is null && !change.NextGeneration ? null : await work.HoldAsync([volume]);
         volume = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be changed"), change.ExpectedGeneration);
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why.");
@@ -30,7 +30,7 @@ sealed class ImageFacts(ImageWork work)
         }
         if (legality is not null && work.IsInUse(volume))
         {
-            // A merge that goes on takes LEGAL for "not begun": half of it would be forgotten.
+            // A resumed merge interprets LEGAL as "not started", and would lose track of the data that it has already merged.
             throw Refusal.Unavailable(
                 $"volume {volume.Name} is part of an unfinished operation. 'spm journal show' shows what it is waiting for.");
         }

@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What is said of a volume in its slot and changes nothing of its content: one write, which happens or not.</summary>
+/// <summary>Changes a volume's role or alias, but not its contents. Each slot is updated with one atomic write.</summary>
 sealed class ImageLabels(ImageWork work)
 {
-    /// <summary>Makes it a template: read-only for everybody, for good.</summary>
+    /// <summary>Turns a volume into a template, which is permanently read-only.</summary>
     public async Task<VolumeInfo> ShareAsync(VolumeInfo volume, int? generation = null)
     {
         var slot = ImageWork.Usable(volume, "cannot become a template").Slot!;
@@ -24,7 +24,7 @@ sealed class ImageLabels(ImageWork work)
                 $"volume {volume.Name} cannot become a template: it is the parent of {child.Name}, a snapshot of the same disk.");
         }
         using var locked = work.Locks.Take([volume.Uuid]);
-        // Whoever has it active for writing now would go on writing what others then read as fixed.
+        // A host that has the volume active for writing would keep changing data that clones assume to be immutable.
         await using var hold = await work.HoldAsync([volume]);
         volume = ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "cannot become a template");
         volume = await work.WriteSlotAsync(volume, now => ImageWork.Raise(now with { Role = VolumeRole.Shared }, generation));
@@ -32,7 +32,10 @@ sealed class ImageLabels(ImageWork work)
         return volume;
     }
 
-    /// <summary>A child is gone: a parent that has none any more is a leaf again. That it has none is what counts; this is for readers of slots.</summary>
+    /// <summary>
+    /// Restores the leaf role of a parent whose last child was removed. The parent links are authoritative; the role is for other readers
+    /// of the slot.
+    /// </summary>
     public async Task ChildLeftAsync(Guid parent)
     {
         if (parent != Guid.Empty && work.Find(parent) is { Slot.Role: VolumeRole.Internal } left && work.ChildrenOf(left).Count == 0 && work.MayWrite())
@@ -58,7 +61,7 @@ sealed class ImageLabels(ImageWork work)
         return volume;
     }
 
-    /// <summary>Before the disk itself, so that repeating an interrupted command completes it.</summary>
+    /// <summary>Runs before the disk itself is renamed, so that repeating an interrupted command completes it.</summary>
     async Task RenameSnapshotsAsync(VolumeInfo disk, string alias)
     {
         if (disk.Alias is not { } former || disk.Slot!.IsSnapshot() || ImageChain.Of(disk, work.Find) is not ImageChain.Whole chain)

@@ -1,11 +1,13 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>One volume of a chain as work on its content needs it: where its bytes are, and how they are laid out.</summary>
+/// <summary>The location and format of one volume of a chain, as the image tools need them.</summary>
 /// <param name="Format">Declared by the slot, never probed: a guest can write any header into a raw disk.</param>
-/// <param name="SizeBytes">How much of the extents counts: all of a cow volume, the disk of a raw one.</param>
-/// <param name="HasParent">By the slot. Only then may the header of a cow volume name an image below it.</param>
+/// <param name="SizeBytes">
+/// The usable length: the virtual size of a raw volume. For qcow2, it is the allocation on a LUN, and only an upper bound for a file.
+/// </param>
+/// <param name="HasParent">The slot records a parent. Only then may a qcow2 header name a backing file.</param>
 sealed record ImageLayer(string Volume, VolumeFormat Format, long SizeBytes, IReadOnlyList<SegmentReply> Segments, bool HasParent)
 {
-    /// <summary>Of a raw volume that is only read: where it has data, in order and without gaps; null where nobody knows.</summary>
+    /// <summary>For a raw volume that is only read: its data and zero runs, ordered and contiguous; null if unknown.</summary>
     public IReadOnlyList<DiskRun>? Runs { get; init; }
 }

@@ -1,19 +1,21 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Writes what a volume holds into its parent and takes the volume out of the chain, while no guest uses any of it.</summary>
-/// <remarks><code>
-/// step                                          interrupted after it
-/// 0 the journal names it
-/// 1 the parent gets the space and the size of   taken back; 'reduce' gives the space back
-///   the disk that it will need
-/// 2 the parent's slot says ILLEGAL              goes on. Read through the volume above everything is as it was
-/// 3 the content goes down                       again: the volume above still has all of it
-/// 4 the child's header and slot name the parent again, the same
-/// 5 the volume's slot says ILLEGAL              goes on with 6: below is all of it, and nothing is above
-/// 6 the parent's slot says LEGAL, GEN + 1       goes on with 7
-/// 7 the volume is deleted
-/// </code>Nobody writes to a parent that is ILLEGAL, so each step done twice ends the same.
-/// <para>When QEMU refuses step 1 or 3 it would refuse it again: the parent is made LEGAL, and the merge has not happened.</para></remarks>
+/// <summary>The offline merge: commits a volume's data into its parent, and removes the volume from the chain.</summary>
+/// <remarks>
+/// <code>
+/// step                                              recovery after a crash at this point
+/// 0 the operation is journaled                      rolled back
+/// 1 the parent is extended and resized              rolled back; 'reduce' frees the extra space
+/// 2 the parent's slot is set to ILLEGAL             resumed; read through the upper volume, the disk is unchanged
+/// 3 the data is committed                           repeated; the upper volume still has all its data
+/// 4 the child's header and slot name the parent     repeated
+/// 5 the upper volume's slot is set to ILLEGAL       resumed at 6; the parent has all the data
+/// 6 the parent's slot is set to LEGAL, GEN + 1      resumed at 7
+/// 7 the upper volume is deleted
+/// </code>
+/// Nothing else writes to an ILLEGAL parent, so every step is idempotent.
+/// <para>If QEMU fails at step 1 or 3, a retry would fail too, so the merge is rolled back and the parent is left LEGAL.</para>
+/// </remarks>
 sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
 {
     public async Task<VolumeInfo> MergeAsync(VolumeInfo top, RequestId? id, int? generation, IProgress<double> progress, CancellationToken stop)
@@ -31,7 +33,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
                 {
                     throw Refusal.Conflict($"the chain of volume {top.Name} changed in the meantime; check it and try again.");
                 }
-                // Refused later, it would leave a parent that is marked and cannot be used.
+                // Validate the headers first: a later failure would leave the parent marked and unusable.
                 await tool.CheckAsync([.. work.Chain(work.Find(top.Name)).Concat(child is null ? [] : [work.Find(child.Name)]).Select(work.Layer)]);
                 operation = await work.BeginAsync(OperationKind.Merge, id, top);
                 await MoveAsync(operation, top, below, child, progress, stop);
@@ -47,12 +49,12 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         }
     }
 
-    /// <summary>One that a former SPM left open.</summary>
+    /// <summary>Completes or rolls back a merge that was left open in the journal.</summary>
     public async Task<OperationOutcome> ResumeAsync(VolumeInfo top, JournalRecord.Begun operation)
     {
         var below = work.Find(top.Parent)
             ?? throw Refusal.Conflict($"the parent of volume {top.Name}, into which it was being merged, is missing; see 'spm domain check'.");
-        // From the LUN: a write whose answer was an error may have landed.
+        // Reread the slots, because a write that reported an error may have landed.
         await work.RefreshAsync(top);
         await work.RefreshAsync(below);
         (top, below) = (work.Find(top.Name), work.Find(below.Name));
@@ -67,7 +69,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
             work.End(operation, OperationOutcome.Undone);
             return OperationOutcome.Undone;
         }
-        // One that names the parent already, because step 4 was done.
+        // After step 4, the child already names the lower volume as its parent.
         var child = work.ChildrenOf(top).Concat(work.ChildrenOf(below)).FirstOrDefault(other => other.Uuid != top.Uuid);
         using var locked = Lock(top, below, child);
         await using (await work.HoldAsync(All(top, below, child)))
@@ -78,7 +80,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         return OperationOutcome.Done;
     }
 
-    /// <summary>Steps 1 to 6, under our entries in the map.</summary>
+    /// <summary>Steps 1 to 6. The caller must hold the volumes.</summary>
     async Task MoveAsync(JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
     {
         (top, below) = (work.Find(top.Name), work.Find(below.Name));
@@ -99,7 +101,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         work.Fenced(top.Name);
     }
 
-    /// <summary>Step 7: without our entries, which a removal takes for a user's.</summary>
+    /// <summary>Step 7. The hold must be released first, because the deletion would mistake its map entries for an activation.</summary>
     async Task<VolumeInfo> EndAsync(JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below)
     {
         await work.DeleteAsync(top);
@@ -110,7 +112,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
     async Task<VolumeInfo> BringDownAsync(
         JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
     {
-        // One that names the parent already was read through it since: all of the content is there.
+        // If the child already names the lower volume, the commit is complete, and the disk may have been read that way since.
         if (child?.Slot?.Parent != below.Uuid)
         {
             var had = below.AllocatedBytes;
@@ -135,10 +137,10 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         try
         {
             below = isMarked ? below : await MakeRoomAsync(top, below, stop);
-            // A merge below a guest raises the capacity in the slot before QEMU resizes the image.
+            // A half-merged parent may need the resize too: a live merge raises the slot's capacity before QEMU resizes the image.
             if (below.Slot!.Format == VolumeFormat.Cow && (top.Slot!.CapacityBytes > below.Slot.CapacityBytes || below.Tags.PartOf is not null))
             {
-                // By itself and before the mark: an image that QEMU will not resize is found out here.
+                // Resize as a separate step, so that a failure occurs before the parent is marked ILLEGAL.
                 await tool.ResizeAsync(work.Layer(below), top.Slot.CapacityBytes, work.MayWrite, stop);
             }
             if (!isMarked)
@@ -157,7 +159,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         {
             if (isMarked)
             {
-                // First: once it is LEGAL, it could be taken for what it was before.
+                // Tag the parent as half merged before it is LEGAL again, or it could be mistaken for the intact snapshot.
                 await work.MarkPartAsync(below, top.Uuid);
                 await work.WriteSlotAsync(work.Find(below.Name), slot => slot with { Legality = VolumeLegality.Legal });
             }
@@ -171,7 +173,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         $"parent {below.Name} may already contain part of its data and can only be used through it. " +
         $"Fix the cause and merge again, or copy the disk into a single volume with 'spm volume create --from {top.Name}'.");
 
-    /// <summary>What was taken for the merge and is not needed. It is not part of it: 'reduce' does the same at any time.</summary>
+    /// <summary>Frees the extents that were allocated for the merge but not used. This is best effort: 'reduce' can do it later.</summary>
     async Task<VolumeInfo> GiveBackAsync(VolumeInfo below, long had, long capacityBytes, bool isLeaf, CancellationToken stop)
     {
         if (work.Find(below.Name) is var now && now.AllocatedBytes <= had)
@@ -189,7 +191,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         }
         catch (Refusal) when (work.MayWrite())
         {
-            // It keeps what it has.
+            // The volume keeps the extra space.
         }
         return work.Find(below.Name);
     }
@@ -241,7 +243,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
                 $"volume {top.Name} cannot be merged: {others.First(other => other.Uuid != top.Uuid).Name} has the same parent and would " +
                 "see the change.");
         }
-        // The longest that steps 2 to 6 write.
+        // Check that the longest slot texts of steps 2 to 6 will fit.
         ImageWork.RefuseOverfull(top, "cannot be merged", now => now with { Legality = VolumeLegality.Illegal });
         ImageWork.RefuseOverfull(below,
             "cannot be a merge target", now => (now.MergedWith(top.Slot) with
@@ -267,7 +269,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         }
         else
         {
-            // Only what it lacks: a guest that wrote the same blocks again needs nothing, and a person merges to get space.
+            // Allocate only for the clusters that the parent lacks: overwritten ones need no space, and users merge in order to free space.
             var end = await tool.UnionEndAsync(work.Layer(top), work.Layer(below), capacity, stop);
             needed = Math.Min(
                 CowSizes.RoundUp(end, work.ExtentBytes), CowSizes.LimitBytes(CowSizes.MaximumBytes(capacity, work.ExtentBytes)));

@@ -1,32 +1,32 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Writes what another domain's volume holds into these extents, and proves that it is there.</summary>
+/// <summary>Copies a volume of another domain into these extents, and verifies the copy.</summary>
 delegate Task FillArrival(IReadOnlyList<SegmentReply> segments, CancellationToken stop);
 
-/// <summary>What a new volume begins with.</summary>
+/// <summary>The source of a new volume's initial contents.</summary>
 abstract record ImageOrigin
 {
     /// <summary>Zeros, or a new empty image.</summary>
     public sealed record Nothing : ImageOrigin;
 
-    /// <summary>Reads as its parent until it is written: a snapshot, or a disk made from a template.</summary>
-    /// <param name="IsKept">The caller sees to it that the parent stays; a guest may still write it.</param>
+    /// <summary>An overlay on a parent volume: the new top after a snapshot, or a disk created from a template.</summary>
+    /// <param name="IsKept">The caller has already locked the parent, to which a guest may still be writing.</param>
     public sealed record On(VolumeInfo Parent, bool IsKept = false) : ImageOrigin;
 
-    /// <summary>A copy of what a chain reads as.</summary>
+    /// <summary>A flattened copy of a chain.</summary>
     public sealed record CopyOf(IReadOnlyList<VolumeInfo> Chain) : ImageOrigin;
 
-    /// <summary>What a file outside the pool reads as.</summary>
+    /// <summary>The contents of an image file outside the pool.</summary>
     public sealed record FileOf(ImageSource Source) : ImageOrigin;
 
-    /// <summary>What somebody sends, piece by piece.</summary>
+    /// <summary>Data that a client uploads in pieces.</summary>
     public sealed record Sent(Upload Upload) : ImageOrigin;
 
-    /// <summary>Another domain's volume, byte for byte, under the same uuid; not to be used before it is gone from there.</summary>
+    /// <summary>A verbatim copy of another domain's volume, with the same UUID. It is unusable until the move is settled.</summary>
     public sealed record Arrival(Guid From, MovedVolume Volume, FillArrival Fill) : ImageOrigin;
 
-    /// <summary>Finds what the request names and fills in what it leaves to it.</summary>
-    /// <returns>The request with its size and image given.</returns>
+    /// <summary>Resolves the request's parent or source volume.</summary>
+    /// <returns>The origin, and the request with the size and image that follow from it.</returns>
     public static (ImageOrigin Origin, CreateVolumeRequest Request) Of(CreateVolumeRequest request, ImageWork work, bool isKept = false)
     {
         if (request is { Parent: not null, Source: not null })
@@ -59,7 +59,7 @@ abstract record ImageOrigin
         return (new Nothing(), request);
     }
 
-    /// <summary>What a volume and its chain read as.</summary>
+    /// <summary>Resolves a volume as the source of a copy, and checks that its whole chain is usable.</summary>
     public static CopyOf Copy(string reference, ImageWork work) => new(Readable(work.Find(reference), "cannot be copied", work));
 
     static IReadOnlyList<VolumeInfo> Readable(VolumeInfo volume, string otherwise, ImageWork work, bool isKept = false)
@@ -76,7 +76,7 @@ abstract record ImageOrigin
     static VolumeInfo Usable(VolumeInfo volume, string otherwise, bool isKept) =>
         isKept && volume is { IsUsable: true, Mark.Kind: LiveKind.Spare } ? volume : ImageWork.Usable(volume, otherwise);
 
-    /// <summary>A request for a volume that is filled from outside, with its size given.</summary>
+    /// <summary>Validates an import or upload request, and defaults its size to that of the source.</summary>
     public static CreateVolumeRequest Filled(CreateVolumeRequest request, ImageOrigin outside) => request is not { Parent: null, Source: null }
         ? throw Refusal.Invalid("a volume can be imported or uploaded, or be based on another volume, but not both.")
         : outside switch
@@ -95,13 +95,13 @@ abstract record ImageOrigin
                 $"{SizeText.Format(asked)} is smaller than the {SizeText.Format(has)} of {name}: the end of its disk would be lost. " +
                 "Specify a larger size, or omit the size.");
 
-    /// <summary>Sees to it that what the new volume begins with stays as it is until the volume is finished.</summary>
+    /// <summary>Keeps the origin's volumes from changing until the result is disposed.</summary>
     public async Task<IAsyncDisposable> KeepAsync(ImageWork work)
     {
         var (locked, writable) = this switch
         {
             On { IsKept: true } => (work.Locks.Share([]), []),
-            // A volume that has children is written by nobody; one that has none yet may be active for writing at this moment.
+            // A volume with children is read-only. One without may be active for writing, so it must also be held.
             On { Parent: var parent } when parent.Slot!.Role == VolumeRole.Shared => (work.Locks.Share([parent.Uuid]), []),
             On { Parent: var parent } => (work.Locks.Take([parent.Uuid]), work.ChildrenOf(parent).Count == 0 ? [parent] : Array.Empty<VolumeInfo>()),
             CopyOf { Chain: var chain } => (
@@ -121,7 +121,7 @@ abstract record ImageOrigin
         }
     }
 
-    /// <summary>Under the locks: what it begins with may have been merged or deleted since it was looked up.</summary>
+    /// <summary>Revalidates the origin under the locks, because it may have been merged or deleted since the lookup.</summary>
     public void Recheck(ImageWork work)
     {
         IReadOnlyList<VolumeInfo> chain = this switch
@@ -135,7 +135,7 @@ abstract record ImageOrigin
             var now = Usable(work.Find(layer.Name), "cannot be used as a parent or copied", this is On { IsKept: true });
             if (layer == chain[0])
             {
-                // G1: a parent below a running operation is not at rest.
+                // G1: the volume may still change while a live snapshot or merge is running on one of its children.
                 work.ChildrenOf(now).Where(child => child.Mark?.Kind is LiveKind.Overlay or LiveKind.Commit).ToList()
                     .ForEach(child => LiveMarks.Unmarked(child, $"is an overlay of {now.Name}"));
             }

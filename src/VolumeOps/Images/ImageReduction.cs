@@ -1,8 +1,9 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Gives back the extents behind the last used cluster of a thin volume.</summary>
+/// <summary>Frees the extents beyond the last used cluster of a thin volume.</summary>
 /// <remarks>
-/// One commit, so there is no half-way. R9: nobody has a table of it while our entry stands, and the tools that looked at it have ended.
+/// The reduction is a single commit, so it needs no recovery. R9: no host has the volume mapped while the SPM holds it, and the tool that
+/// measured it has exited.
 /// </remarks>
 sealed class ImageReduction(ImageWork work, IImageTool tool, GrowthPolicy policy)
 {

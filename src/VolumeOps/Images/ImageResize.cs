@@ -4,8 +4,8 @@ namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Makes the disk of a thin volume larger, while no guest uses it.</summary>
 /// <remarks>
-/// The header first, then the slot: in between the disk is already larger than the slot says, which harms nobody; the operation is in
-/// the journal, and goes on. Absolute sizes, so that asking twice resizes once.
+/// The qcow2 header is resized before the slot. In between, the image is larger than recorded, which is harmless, and recovery completes
+/// the journaled operation. The size is absolute, so the request is idempotent.
 /// </remarks>
 sealed class ImageResize(ImageWork work, IImageTool tool)
 {
@@ -40,7 +40,9 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         }
     }
 
-    /// <summary>One that a former SPM left open. Whoever uses the volume now is waited for.</summary>
+    /// <summary>
+    /// Completes a resize that was left open in the journal. Throws while the volume is in use, so that recovery retries later.
+    /// </summary>
     public async Task ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
         using var locked = work.Locks.Take([volume.Uuid]);
@@ -64,7 +66,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
             }
             catch (Refusal) when (work.MayWrite())
             {
-                // It would be refused next time, too. At worst the header says more than the slot, until somebody asks for a larger size again.
+                // A retry would fail too. At worst, the header is left with a larger size than the slot.
                 work.End(operation, OperationOutcome.Undone);
                 throw;
             }
@@ -74,7 +76,7 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         return volume;
     }
 
-    /// <summary>For a resize that a manager's QEMU carries out.</summary>
+    /// <summary>Validates a resize that a manager's QEMU will perform.</summary>
     public static VolumeInfo CheckPlanned(ImageWork work, RefreshVolumeRequest request)
     {
         var volume = work.Find(request.Volume);

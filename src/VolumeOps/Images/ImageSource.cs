@@ -1,14 +1,14 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>A disk image outside the pool that a volume is to be filled from: a whole disk, of the format that was declared.</summary>
-/// <param name="Name">For people: its path.</param>
-/// <param name="File">What was looked at is what is read; its path is not opened again.</param>
+/// <summary>A self-contained disk image outside the pool, validated against its declared format, from which a volume is imported.</summary>
+/// <param name="Name">The image's path, for messages.</param>
+/// <param name="File">The open file that was validated. It is never reopened by path, so it cannot be swapped afterwards.</param>
 sealed record ImageSource(string Name, DiskFormat Format, IImageFile File, long VirtualSizeBytes) : IDisposable
 {
-    /// <summary>Why the declared format may be a mistake, for people; null when nothing looks like one.</summary>
+    /// <summary>A warning that the declared format may be wrong; null if there is no sign of that.</summary>
     public string? Doubt { get; init; }
 
-    /// <exception cref="Refusal">It is not what it was declared to be, or not a whole disk.</exception>
+    /// <exception cref="Refusal">The image does not have the declared format, or is not self-contained.</exception>
     public static async Task<ImageSource> OpenAsync(string name, DiskFormat format, IImageFile file) => await SourceHeader.ReadAsync(file, format) switch
     {
         SourceCheck.Whole whole => new ImageSource(name, format, file, whole.VirtualSizeBytes) { Doubt = whole.Doubt is { } doubt ? $"{name} {doubt}." : null },
@@ -16,16 +16,16 @@ sealed record ImageSource(string Name, DiskFormat Format, IImageFile File, long 
         _ => throw new InvalidOperationException("a closed set of checks"),
     };
 
-    /// <summary>For a copy: a file that is written meanwhile would be taken half old, half new.</summary>
-    /// <exception cref="Refusal">A running guest has it.</exception>
+    /// <summary>Opens an image for copying, and locks out QEMU writers, which would make the copy inconsistent.</summary>
+    /// <exception cref="Refusal">A running guest or a QEMU tool has the image open for writing.</exception>
     public static async Task<ImageSource> OpenStillAsync(string name, DiskFormat format, IImageFile file) => file.TryKeepWritersAway()
         ? await OpenAsync(name, format, file)
         : throw Refusal.Conflict(
             $"{name} cannot be imported: a running guest or another QEMU program has it open for writing, so the copy would miss later " +
             "writes. Stop that program first; nothing was written.");
 
-    /// <summary>Asked when all was read, before anybody sees the copy.</summary>
-    /// <exception cref="Refusal">It is not what it was.</exception>
+    /// <summary>Must be called after the last read, and before the copy becomes usable.</summary>
+    /// <exception cref="Refusal">The file was modified during the import.</exception>
     public void RequireUnchanged()
     {
         if (File.HasChanged)

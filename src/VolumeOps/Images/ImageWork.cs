@@ -4,48 +4,55 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What every piece of work on the content of volumes needs: to have them alone, on every host, and to write what came of it.</summary>
-/// <remarks>The work itself is the same whatever volumes lie on; each kind of pool says here how it is done there.</remarks>
+/// <summary>
+/// The storage primitives that image operations need: exclusive access to volumes across all hosts, and metadata updates.
+/// </summary>
+/// <remarks>The operations are independent of the storage; each kind of pool implements these primitives.</remarks>
 abstract class ImageWork(OperationJournal journal, PoolFence fence)
 {
     public VolumeLocks Locks { get; } = new();
 
     public Func<bool> MayWrite => fence.MayWrite;
 
-    /// <summary>Thin volumes have whole ones of these.</summary>
+    /// <summary>The allocation unit of thin volumes.</summary>
     public abstract long ExtentBytes { get; }
 
     public abstract SpaceTags Rules { get; }
 
     public abstract Task<PoolSpace> SpaceAsync();
 
-    /// <summary>R46: cancels a copy at the reserve, on storage where it takes space without asking.</summary>
+    /// <summary>R46: cancels a copy when it reaches the reserve, on storage where writes allocate space without an extend.</summary>
     public virtual Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop) => copy(stop);
 
-    /// <summary>All of the domain as they are now.</summary>
+    /// <summary>The current state of all volumes in the domain.</summary>
     public abstract IReadOnlyList<VolumeInfo> Volumes { get; }
 
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public abstract VolumeInfo Find(string reference);
 
     public abstract VolumeInfo? Find(Guid volume);
 
-    /// <summary>Reads again what is said of it: memory may be older than the storage.</summary>
+    /// <summary>Rereads a volume's metadata, because the cached copy may be older than the storage.</summary>
     public abstract Task RefreshAsync(VolumeInfo volume);
 
-    /// <summary>R10, R13: while it lasts no host begins to use any of them, nobody reads half of a change, and a successor gives none of their space away.</summary>
-    /// <exception cref="Refusal">A host uses one of them.</exception>
+    /// <summary>
+    /// R10, R13: until the result is disposed, no host can activate the volumes and see a partial change, and a successor cannot reallocate
+    /// their space.
+    /// </summary>
+    /// <exception cref="Refusal">A host is using one of the volumes.</exception>
     public abstract Task<IAsyncDisposable> HoldAsync(IReadOnlyList<VolumeInfo> volumes);
 
-    /// <summary>Ids of the hosts that have it active, or may have. Only reads: <see cref="HoldAsync"/> decides.</summary>
+    /// <summary>
+    /// The ids of the hosts that may have the volume active. This is advisory; only <see cref="HoldAsync"/> keeps them out.
+    /// </summary>
     public abstract Task<IReadOnlyList<int>> UsersAsync(VolumeInfo volume);
 
     public abstract ImageLayer Layer(VolumeInfo volume);
 
-    /// <exception cref="Refusal">Another program has put an overlay on it, which has the newer data.</exception>
+    /// <exception cref="Refusal">Another program has put an overlay on the volume, and that overlay has the newer data.</exception>
     public virtual Task RefuseCoveredAsync(VolumeInfo volume) => Task.CompletedTask;
 
-    /// <summary>Before data is copied: the copy of a truncated image would look intact.</summary>
+    /// <summary>Rejects truncated images. Call it before copying data, because the copy of such an image would look intact.</summary>
     public async Task RefuseTruncatedAsync(IEnumerable<VolumeInfo> volumes)
     {
         foreach (var volume in volumes)
@@ -60,36 +67,41 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <inheritdoc cref="VolumeHeader.TruncationAsync"/>
     protected abstract Task<string?> TruncationAsync(VolumeInfo volume);
 
-    /// <summary>The size of a raw volume's disk by its storage; null where QEMU cannot change it.</summary>
+    /// <summary>The actual size of a raw volume on the storage; null if QEMU cannot change it on this kind of storage.</summary>
     public virtual Task<long?> RawCapacityAsync(VolumeInfo volume) => Task.FromResult<long?>(null);
-    /// <exception cref="Refusal">Over-commit does not allow that it may need so much.</exception>
+    /// <exception cref="Refusal">The over-commit limit does not allow the volume this maximum size.</exception>
     public abstract IDisposable Promise(Guid volume, long bytes, string what);
 
-    /// <summary>Changes what is said of it: one write, which happens or not.</summary>
+    /// <summary>Updates the volume's slot with one atomic write.</summary>
     public abstract Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change);
 
-    /// <summary>Gives it more space for maintenance (R46).</summary>
-    /// <param name="bytes">What it is to have then.</param>
+    /// <summary>Extends the volume for maintenance, which may not use the reserve (R46).</summary>
+    /// <param name="bytes">The new absolute size.</param>
     public abstract Task ExtendAsync(VolumeInfo volume, long bytes);
 
-    /// <summary>Takes back what lies behind.</summary>
-    /// <param name="bytes">What it is to have then.</param>
+    /// <summary>Shrinks the volume, and frees the space beyond the new size.</summary>
+    /// <param name="bytes">The new absolute size.</param>
     public abstract Task ReduceAsync(VolumeInfo volume, long bytes);
 
-    /// <summary>Another parent, with the same content.</summary>
+    /// <summary>Records a new parent for the volume. The caller ensures that the disk's contents stay the same.</summary>
     public abstract Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent);
 
-    /// <summary>Says that a volume holds a part of another one, and is right only when it is read through that one; null: no longer.</summary>
+    /// <summary>
+    /// Marks a volume as half merged: it contains part of <paramref name="of"/>, and is consistent only when read through that volume. Null
+    /// clears the mark.
+    /// </summary>
     public abstract Task MarkPartAsync(VolumeInfo volume, Guid? of);
 
     public abstract Task DeleteAsync(VolumeInfo volume);
 
-    /// <summary>An operation of several steps: from here on a successor knows of it. The caller leaves it when it returns.</summary>
+    /// <summary>
+    /// Journals a multi-step operation, so that a successor can recover it. The caller must finally call <see cref="Leave"/>.
+    /// </summary>
     public abstract Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, VolumeInfo volume, long toBytes = 0);
 
     public void End(JournalRecord.Begun operation, OperationOutcome outcome) => journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
 
-    /// <summary>What has not ended by now is the recovery's: this SPM's or the next one's.</summary>
+    /// <summary>Hands the operation, if it is still open, to the recovery of this SPM or the next.</summary>
     public void Leave(JournalRecord.Begun operation) => journal.Leave(operation);
 
     /// <summary>A volume and everything below it, leaf first.</summary>
@@ -102,7 +114,9 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
 
     public IReadOnlyList<VolumeInfo> ChildrenOf(VolumeInfo volume) => ImageChain.ChildrenOf(volume.Uuid, Volumes);
 
-    /// <summary>R1, R13: the fence is asked before writes between commits, and after the last one.</summary>
+    /// <summary>
+    /// R1, R13: throws "outcome unknown" if the fence is closed. Call it before a write between commits, and after the last one.
+    /// </summary>
     public void Fenced(string volume)
     {
         if (!fence.MayWrite())
@@ -113,33 +127,38 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
         }
     }
 
-    /// <summary>For a volume that goes: its parent, too, unless that is a template. Whatever is made from the parent now counts on its having
-    /// a child, and so on nobody's writing it.</summary>
+    /// <summary>
+    /// Locks a volume that is being deleted, and its parent unless that is a template. A concurrent copy or overlay of the parent would
+    /// assume that it has a child, and is therefore read-only.
+    /// </summary>
     public IDisposable LockLeaving(VolumeInfo volume) =>
         Locks.Take(Find(volume.Parent) is { } parent && parent.Slot?.Role != VolumeRole.Shared ? [volume.Uuid, parent.Uuid] : [volume.Uuid]);
 
     public bool IsMerging(VolumeInfo volume) => journal.Open.Any(operation => operation.Kind == OperationKind.Merge && operation.Volume == volume.Uuid);
 
-    /// <summary>Something that a crash left open works on it, or will go on with it.</summary>
+    /// <summary>Whether an operation that is open in the journal involves the volume, including as the target of a merge.</summary>
     public bool IsInUse(VolumeInfo volume) => journal.Open.Any(operation =>
         operation.Volume == volume.Uuid || (operation.Kind == OperationKind.Merge && Find(operation.Volume)?.Parent == volume.Uuid));
 
-    /// <summary>The guarded-operation rule: asked under the locks, where nobody else changes the volume.</summary>
+    /// <summary>Checks the request's expected generation, if any. The check is conclusive only while the volume is locked.</summary>
     public static VolumeInfo Expect(VolumeInfo volume, int? generation) => generation is null || volume.Slot?.Generation == generation
         ? volume
         : throw Refusal.Conflict(
             $"volume {volume.Name} has generation {volume.Slot?.Generation.ToString() ?? "?"}, not {generation}: it was changed in the " +
             "meantime, or this request has already been executed. Check the volume, then use its current generation.");
 
-    /// <summary>Whoever named a generation is not done twice.</summary>
+    /// <summary>Increments the generation if the request specified one, so that a repeated request fails its check.</summary>
     public static VolumeSlot Raise(VolumeSlot slot, int? expected) => expected is null ? slot : slot.WithNextGeneration();
 
     public static VolumeInfo Usable(VolumeInfo volume, string what) => LiveMarks.Unmarked(volume, what).IsUsable
         ? volume
         : throw Refusal.Conflict($"volume {volume.Name} {what}: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
 
-    /// <summary>Before anything else is changed: a description that a former version took may leave no room for what the slot has to say later.</summary>
-    /// <param name="change">What the operation will write there.</param>
+    /// <summary>
+    /// Checks before an operation starts that the updated slot will fit. An earlier release may have accepted a description that leaves no
+    /// room.
+    /// </summary>
+    /// <param name="change">The update that the operation will apply to the slot.</param>
     public static void RefuseOverfull(VolumeInfo volume, string what, Func<VolumeSlot, VolumeSlot> change)
     {
         if (volume.Slot is { } slot)
@@ -158,13 +177,13 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
         }
     }
 
-    /// <summary>Of what is read or written by itself, and not as a layer below another one.</summary>
+    /// <summary>Rejects a half-merged volume, which is valid only as a backing layer and cannot be used by itself.</summary>
     public static VolumeInfo Alone(VolumeInfo volume, string what) => volume.WhyNotAlone is { } why
         ? throw Refusal.Conflict($"volume {volume.Name} {what}: {why}.")
         : volume;
 
-    /// <param name="chain">Top first.</param>
-    /// <exception cref="Refusal">No further layer fits on it.</exception>
+    /// <param name="chain">The chain, top first.</param>
+    /// <exception cref="Refusal">The chain has the maximum length, or its top is flat.</exception>
     public static void RefuseLongest(IReadOnlyList<VolumeInfo> chain, string what)
     {
         NotFlat(chain[0], what);

@@ -51,7 +51,7 @@ static class ImpliedNames
         {
             await work.WriteSlotAsync(layers[0], slot => slot with { Description = description });
         }
-        // The named layers last: as long as one is left, the next request continues here.
+        // Write the layers with an alias last: as long as one remains, the next request resumes this work.
         foreach (var (upper, lower) in layers.Zip(layers.Skip(1)).OrderBy(pair => pair.Second.Alias is not null))
         {
             if (work.Find(lower.Uuid) is { Slot: { } stored } now && !stored.IsSnapshot()

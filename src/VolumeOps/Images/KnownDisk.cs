@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>A disk whose keeper knows better than its bytes where it has data.</summary>
+/// <summary>Wraps a disk with a map of data and zero runs that its storage has supplied.</summary>
 sealed class KnownDisk(IRawDisk disk, IReadOnlyList<DiskRun> runs) : IRawDisk
 {
     public long SizeBytes => disk.SizeBytes;

@@ -2,7 +2,7 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>This SPM's own pool as the one that a volume leaves.</summary>
+/// <summary>This SPM's own pool as the source of a move.</summary>
 /// <param name="request">R24: the id under which the journal records the departure.</param>
 abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? request) : IMoveSource
 {
@@ -15,7 +15,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
 
     public Task<TaskReply?> RecallAsync(RequestId departure) => Task.FromResult(TaskRecall.Find(journal, departure, _ => null));
 
-    /// <returns>Null when there is none; judged under a fence that held afterwards, too.</returns>
+    /// <returns>Null if the volume does not exist, and the fence was still open after the lookup.</returns>
     public VolumeInfo? Find(string reference)
     {
         try
@@ -24,19 +24,21 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
         }
         catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
         {
-            // R1: whoever is told that it is gone uses its copy from then on.
+            // R1: only a valid SPM may report the volume as gone, because the target may then start using its copy.
             Fenced();
             return null;
         }
     }
 
-    /// <exception cref="Refusal">Another domain is meant, or the fence is closed.</exception>
+    /// <exception cref="Refusal">The request names another domain, or the fence is closed.</exception>
     public bool Has(DepartureRequest request) => request.From == Domain
         ? Find(request.Volume) is not null
         : throw Refusal.Conflict($"this node serves domain {Domain}, not {request.From}: use a node of that domain.");
 
-    /// <summary>Keeps a volume for another domain until that one has it; then it is removed here.</summary>
-    /// <returns>As it was.</returns>
+    /// <summary>
+    /// Serves a volume to another domain until the copy is confirmed, and then removes it, unless <see cref="Departure.Stays"/>.
+    /// </summary>
+    /// <returns>The volume as it was before the removal.</returns>
     public async Task<VolumeReply> LeaveAsync(string reference, Departure departure, Func<VolumeInfo, VolumeReply> describe, CancellationToken stop)
     {
         if (departure.Stays)
@@ -85,7 +87,9 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
         }
     }
 
-    /// <summary>R10, R13: nobody activates any of it from before the copy until the mark is there, which nobody activates either.</summary>
+    /// <summary>
+    /// R10, R13: the hold prevents activation from before the copy until the chain is marked for removal, which prevents it too.
+    /// </summary>
     async Task DepartAsync(IReadOnlyList<VolumeInfo> chain, Func<ILeavingChain, Task> copy)
     {
         using var locked = work.Locks.Take(chain.Select(volume => volume.Uuid));
@@ -103,7 +107,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
                 await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
                 going = await LetGoAsync(now);
             }
-            // Without our entries, which a removal takes for a user's.
+            // The hold is released first, because the removal would mistake its map entries for an activation.
             await going.RemoveAsync();
         }
         finally
@@ -113,14 +117,14 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
         work.Fenced(chain[0].Name);
     }
 
-    /// <summary>The volume and its snapshots, if nobody else is read through any of them.</summary>
+    /// <summary>Returns the volume and its snapshots, after checking that no other volume depends on any of them.</summary>
     IReadOnlyList<VolumeInfo> Movable(VolumeInfo leaf)
     {
         ImageWork.NotFlat(leaf, "cannot be moved");
         var chain = SnapshotList.WithoutTemplate(work.Chain(ImageWork.Usable(leaf, "cannot be moved")));
         foreach (var (layer, above) in chain.Zip(chain.Prepend(null)))
         {
-            // Its tags stay here.
+            // A half-merged volume cannot move, because its tags are not copied.
             ImageWork.Alone(ImageWork.Usable(layer, $"is a backing volume of {leaf.Name} and cannot be moved"), "cannot be moved");
             if (work.ChildrenOf(layer).FirstOrDefault(child => child.Uuid != above?.Uuid) is { } other)
             {
@@ -142,7 +146,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
         }
     }
 
-    /// <summary>One step by which all of it goes, or nothing; under the hold.</summary>
+    /// <summary>Atomically commits the whole chain to removal. Called while the chain is held.</summary>
     protected abstract Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain);
 
     protected virtual Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => Task.FromResult<IReadOnlyList<MovedVolume>>([.. chain.Select(MovedVolume.Of)]);
@@ -150,11 +154,11 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
     /// <summary>Makes a volume readable without holding it; null if the storage needs nothing for that.</summary>
     protected virtual IDisposable? Open(VolumeInfo volume) => null;
 
-    /// <summary>Where it is; while it is held or open.</summary>
+    /// <summary>The volume's layout, which is valid while the volume is held or open.</summary>
     protected abstract SegmentTable Table(VolumeInfo volume);
 
-    /// <param name="RemoveAsync">What is left to do without the hold.</param>
-    /// <param name="End">Whatever became of it.</param>
+    /// <param name="RemoveAsync">Completes the removal after the hold is released.</param>
+    /// <param name="End">Always called last, whether or not the removal succeeded.</param>
     protected sealed record LettingGo(Func<Task> RemoveAsync, Action End);
 
     sealed class Leaving(MoveSource source, IReadOnlyList<MovedVolume> volumes, IReadOnlyList<VolumeInfo> chain) : ILeavingChain
@@ -167,11 +171,11 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
 
         public IReadOnlyList<MovedVolume> Volumes => volumes;
 
-        /// <summary>Asked afterwards, too: what was read beyond the deadline may be half of another SPM's change.</summary>
+        /// <summary>Checks the fence after the read too: data read after the deadline may include part of another SPM's change.</summary>
         public async Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into)
         {
             source.Fenced();
-            // A file may end within its last unit.
+            // A file's length need not be a multiple of FileUnitBytes, so pad the last unit with zeros.
             if (offsetBytes + into.Length - places[volume].AllocatedBytes is > 0 and < MovedVolume.FileUnitBytes and var beyond)
             {
                 into[^(int)beyond..].Span.Clear();

@@ -2,7 +2,7 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>This SPM's own pool as the one that a volume comes to.</summary>
+/// <summary>This SPM's own pool as the target of a move.</summary>
 abstract class MoveTarget(ImageWork work)
 {
     public abstract Guid Domain { get; }
@@ -10,20 +10,24 @@ abstract class MoveTarget(ImageWork work)
     /// <inheritdoc cref="ILeavingChain.ExtentBytes"/>
     public abstract long ExtentBytes { get; }
 
-    /// <summary>What a new volume has reads as zeros.</summary>
+    /// <summary>A new volume's space reads as zeros.</summary>
     public virtual bool BeginsEmpty => false;
 
     public Func<bool> Holds => work.MayWrite;
 
-    /// <summary>R1: what is said rests on a term that still lasts.</summary>
+    /// <summary>R1: throws unless the term is still in effect, so that a former SPM reports no result.</summary>
     public void Fenced(string volume) => work.Fenced(volume);
 
     public VolumeInfo? Find(Guid volume) => work.Find(volume);
 
-    /// <summary>From here on nobody else deletes them, and no second move of the same volumes takes one's copy for what a crash left.</summary>
+    /// <summary>
+    /// Prevents deletion of the volumes, and keeps a concurrent move from mistaking this move's copies for leftovers of a crash.
+    /// </summary>
     public IDisposable Lock(IEnumerable<Guid> volumes) => work.Locks.Take(volumes);
 
-    /// <summary>R46. How much of a raw volume takes space in a sparse file shows only during the copy.</summary>
+    /// <summary>
+    /// R46: checks the free space. Raw volumes that become sparse files are not counted, as their usage is unknown before the copy.
+    /// </summary>
     public async Task RequireSpaceAsync(IReadOnlyList<MovedVolume> chain) => MaintenanceSpace.Require(
         await work.SpaceAsync(),
         chain.Where(volume => !BeginsEmpty || volume.Slot.Format == VolumeFormat.Cow)
@@ -44,13 +48,15 @@ abstract class MoveTarget(ImageWork work)
 
     public abstract IReadOnlyList<VolumeSegment> Segments(string volume, IReadOnlyList<SegmentReply> segments);
 
-    /// <summary>Makes it, marked as being moved from there, ILLEGAL, and filled.</summary>
+    /// <summary>Creates and fills the copy, which is ILLEGAL and tagged with its source domain.</summary>
     public abstract Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop);
 
-    /// <summary>They are gone from where they came from: from here on they are this domain's.</summary>
+    /// <summary>Makes the copies usable. Except for a template, the originals must already have been removed from the source.</summary>
     public abstract Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain);
 
-    /// <summary>What an earlier attempt left here. The source is there: this was never used.</summary>
+    /// <summary>
+    /// Deletes the copies of an unfinished attempt. The source must still have the originals, so the copies were never used.
+    /// </summary>
     public async Task TakeBackAsync(Guid from, IReadOnlyList<MovedVolume> chain)
     {
         foreach (var volume in chain.Select(volume => work.Find(volume.Uuid)).OfType<VolumeInfo>())
@@ -71,7 +77,7 @@ abstract class MoveTarget(ImageWork work)
         }
     }
 
-    /// <summary>All that came from there under this name, leaf first; null when there is none.</summary>
+    /// <summary>Finds the unsettled copy of a chain from that domain, leaf first; null if there is none.</summary>
     public IReadOnlyList<VolumeInfo>? Arrived(Guid from, string reference) =>
         VolumeReference.Resolve(reference, work.Volumes.Where(volume => volume.Tags.MovedFrom == from)) switch
         {

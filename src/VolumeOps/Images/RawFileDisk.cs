@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Reads a raw image directly: there is no format for QEMU to decode. The source stays the caller's.</summary>
+/// <summary>Reads a raw image directly, without QEMU. The caller keeps ownership of the source.</summary>
 sealed class RawFileDisk(ImageSource source) : IRawDisk
 {
     public long SizeBytes => source.VirtualSizeBytes;

@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>What a disk needs as a volume, by oVirt's rules for block storage.</summary>
+/// <summary>Computes the volume sizes that a disk needs, by oVirt's rules for block storage.</summary>
 static class SizeRequirement
 {
-    /// <param name="contentBytes">What a qcow2 of its content has, as qemu-img measures it.</param>
+    /// <param name="contentBytes">The size of a qcow2 image with the disk's contents, as qemu-img measures it.</param>
     public static MeasureReply Of(long capacityBytes, long contentBytes, GrowthPolicy policy, long extentBytes)
     {
         var capacity = CowSizes.RoundCapacity(capacityBytes);

@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>An image of which nothing is read after a while: whoever walks through it ends, too, when nobody waits for him any more.</summary>
+/// <summary>Fails all reads after a time limit, so that a scan of the image stops once its caller has given up waiting.</summary>
 sealed class TimedImage(IImageFile image, TimeSpan limit, TimeProvider clock) : IImageFile
 {
     readonly long began = clock.GetTimestamp();

@@ -1,9 +1,11 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>A disk that comes in piece by piece, in any order; finished by whoever sends it, once every announced byte has come.</summary>
+/// <summary>
+/// A session in which a client writes a disk in pieces, in any order. The client finishes it after sending every declared byte.
+/// </summary>
 /// <remarks>
-/// What was announced bounds what is written. What stops half-way stays as it is until it goes on or ends; its volume is then taken back
-/// as any creation that did not end.
+/// Writes are limited to the declared size. An interrupted upload can be resumed while its session lasts. After that, its volume is rolled
+/// back like any unfinished creation.
 /// </remarks>
 sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
 {
@@ -29,7 +31,9 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
         }
     }
 
-    /// <summary>Takes pieces until all have come and the sender says so. Afterwards the image is whole and nothing writes it any more.</summary>
+    /// <summary>
+    /// Accepts pieces until the client finishes the upload. On return, the image is complete and flushed, and no write is in flight.
+    /// </summary>
     public async Task RunAsync(IRawDisk target, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
         told = progress;
@@ -45,7 +49,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
 
     public Task FlushAsync(CancellationToken stop) => ChangeAsync(0, 0, to => to.FlushAsync(stop));
 
-    /// <exception cref="Refusal">Outside what was announced; told before a byte of it is read.</exception>
+    /// <exception cref="Refusal">The range exceeds the declared size. Callers can check this before they read the payload.</exception>
     public void Check(long offsetBytes, long lengthBytes)
     {
         if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > sizeBytes - lengthBytes)
@@ -56,7 +60,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
         }
     }
 
-    /// <exception cref="Refusal">Something is missing: it says what.</exception>
+    /// <exception cref="Refusal">Some ranges have not been received; the message lists them.</exception>
     public void Finish() => session.Finish(() =>
     {
         var (received, missing) = Progress;
@@ -76,7 +80,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
         {
             lock (gate)
             {
-                // Until it is answered it is unknown, also where something had come before.
+                // Until the write succeeds, the range's contents are unknown, even if it was received before.
                 coverage.Remove(offsetBytes, lengthBytes);
             }
             await change(to);

@@ -3,21 +3,23 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Reads the header of a cow volume on the LUN, before any program opens its image.</summary>
+/// <summary>Validates the header of a qcow2 volume before any program opens the image.</summary>
 /// <remarks>
-/// A header can name other files, and QEMU opens them with the rights of the user who runs it. A guest that took over its QEMU writes any
-/// header; so does the other end of a move.
+/// A header can name other files, which QEMU opens with its user's privileges. Headers are untrusted: a guest that has compromised its QEMU
+/// can write any header, and so can the source of a move.
 /// </remarks>
 static class VolumeHeader
 {
-    /// <returns>Why its image may not be opened: a clause about "it", and what to do. Null when it may, and for a raw volume.</returns>
+    /// <returns>Why the image must not be opened, with advice, as a clause for an error message. Null if it is safe, or raw.</returns>
     /// <exception cref="IOException">The storage failed.</exception>
     public static async ValueTask<string?> FaultAsync(SegmentTable table, VolumeInfo volume) => volume.Slot is { Format: VolumeFormat.Cow }
         ? await FaultAsync(new VolumeImage(table), volume.Parent != Guid.Empty)
         : null;
 
-    /// <param name="image">Of a cow volume.</param>
-    /// <param name="hasParent">By the volume's slot. An image without one is opened alone, and QEMU would follow the name that its header has.</param>
+    /// <param name="image">The contents of a qcow2 volume.</param>
+    /// <param name="hasParent">
+    /// Whether the slot records a parent. If not, QEMU gets no explicit backing node, and would follow the name in the header.
+    /// </param>
     public static async ValueTask<string?> FaultAsync(IImageArea image, bool hasParent)
     {
         try
@@ -46,7 +48,7 @@ static class VolumeHeader
         }
     }
 
-    /// <summary>QEMU reads what lies beyond the end of a volume as zeros, without an error.</summary>
+    /// <summary>Detects a truncated image. QEMU would not: it silently reads zeros beyond the end of a volume.</summary>
     /// <returns>Null unless the image ends beyond its volume. For one that is being written, the size may merely be outdated.</returns>
     public static async ValueTask<string?> TruncationAsync(IImageArea image, VolumeSlot? slot)
     {

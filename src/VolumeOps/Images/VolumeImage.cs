@@ -2,11 +2,11 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>The bytes of a volume, read at the mapped places of its devices: nothing is activated, nothing is written.</summary>
-/// <param name="owner">Disposed with this; null where somebody else has the devices open.</param>
+/// <summary>Reads a volume directly from its devices, without activating it.</summary>
+/// <param name="owner">Disposed together with this image; null if the caller keeps the devices open.</param>
 public sealed class VolumeImage(SegmentTable table, IDisposable? owner = null) : IImageFile
 {
-    /// <summary>No single read is longer: the memory behind one is whole sectors, and bounded.</summary>
+    /// <summary>Bounds the size of one read, and thus of the bounce buffer for unaligned reads.</summary>
     const int LongestRead = 4 << 20;
 
     public long SizeBytes => table.AllocatedBytes;

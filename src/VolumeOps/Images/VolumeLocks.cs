@@ -1,14 +1,16 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Which volumes this SPM is working on: each for one piece of work, or for several that only need it to stay.</summary>
-/// <remarks>Between hosts the activation maps decide; this keeps the verbs of one SPM from meeting each other half-way.</remarks>
+/// <summary>
+/// In-memory locks on the volumes that this SPM is working on: exclusive to change a volume, shared to keep it unchanged.
+/// </summary>
+/// <remarks>They keep the operations of one SPM apart. Exclusion between hosts is the job of the activation maps.</remarks>
 sealed class VolumeLocks
 {
     const int Exclusive = -1;
 
     readonly Dictionary<Guid, int> taken = [];
 
-    /// <summary>The volumes that some work is using now.</summary>
+    /// <summary>The volumes that are currently locked.</summary>
     public IReadOnlyList<Guid> Busy()
     {
         lock (taken)
@@ -17,10 +19,10 @@ sealed class VolumeLocks
         }
     }
 
-    /// <exception cref="Refusal">Other work has one of them; nothing is taken then.</exception>
+    /// <exception cref="Refusal">Another operation has locked one of the volumes. No lock is acquired.</exception>
     public IDisposable Take(IEnumerable<Guid> volumes) => Take(volumes, exclusive: true);
 
-    /// <summary>They stay as they are; others may rely on that at the same time.</summary>
+    /// <summary>Acquires shared locks, which keep the volumes from being changed.</summary>
     public IDisposable Share(IEnumerable<Guid> volumes) => Take(volumes, exclusive: false);
 
     Taken Take(IEnumerable<Guid> volumes, bool exclusive)

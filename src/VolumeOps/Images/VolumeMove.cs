@@ -3,19 +3,21 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Moves a volume and all below it from one domain to another, byte for byte and under the same uuids.</summary>
-/// <remarks><code>
-/// step                                                        interrupted after it
-/// 1 source: entries in the map, nobody activates the chain    the volume is where it was
-/// 2 target: made from the base up, read back, tagged          as 1; what is there is never used, asking again removes it and begins anew
-///   SPM_MOVED_FROM_…, ILLEGAL
-/// 3 source: all of it marked for removal, one commit          the next SPM of the source removes it; or, when somebody uses it after
-///                                                             all, takes the marks back: as 1
-/// 4 source: no map names it, all of it removed, one commit    the target has it, unused; asking again goes on with 5
-/// 5 target: LEGAL, the tags go, one commit
-/// </code>One of the two is whole at every moment, and never are both usable: the target becomes so only when the source's removal was
-/// acknowledged, or the source's journal records it for this copy (R48). What arrived is taken back only while the source holds the
-/// chain for us, or before it was asked to let it go: whatever was asked earlier can then not take effect any more.</remarks>
+/// <summary>Moves a volume and its snapshots to another domain, byte for byte and with the same UUIDs.</summary>
+/// <remarks>
+/// <code>
+/// step                                                         after a crash at this point
+/// 1 source: the chain is held, so no host can activate it      the volume stays in the source
+/// 2 target: the copies are created from the base up,           as 1; the copies are never used, and a retry replaces them
+///   verified, tagged SPM_MOVED_FROM_…, and ILLEGAL
+/// 3 source: one commit marks the chain for removal             the source's next SPM removes it, or unmarks it if it is in use (as 1)
+/// 4 source: if no map lists the chain, one commit removes it   the target has an unusable copy; a retry continues at 5
+/// 5 target: the slots become LEGAL, one commit drops the tags
+/// </code>
+/// One side always has a complete chain, and the two are never both usable: the copy becomes usable only once the source has acknowledged
+/// the removal, or has journaled it for this copy (R48). The copy is rolled back only before the removal is requested, or while the source
+/// holds the chain again, which proves that an earlier removal request cannot take effect.
+/// </remarks>
 /// <param name="forTemplates">The target without the move's request id: the arrival of a template does not complete the move.</param>
 sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTemplates = null)
 {
@@ -30,7 +32,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         IDisposable? locked = null;
         async Task TakeAsync(ILeavingChain leaving)
         {
-            // A file is as long as it is; volume groups of other extents would waste, or lack, a part of each volume.
+            // Files can have any length, but between volume groups with different extent sizes, each volume would gain or lose space.
             var areBothOnLuns = leaving.ExtentBytes != MovedVolume.FileUnitBytes && target.ExtentBytes != MovedVolume.FileUnitBytes;
             if (areBothOnLuns && leaving.ExtentBytes != target.ExtentBytes)
             {
@@ -38,7 +40,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             }
             foreach (var volume in leaving.Volumes)
             {
-                // As it will stand in the target until it is gone from here.
+                // The target's slot is ILLEGAL until the source is removed, and that longer text must fit.
                 ImageWork.RefuseOverfull(volume.Name, volume.Slot,
                     "cannot be moved", slot => slot with { Legality = VolumeLegality.Illegal });
             }
@@ -72,7 +74,10 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         }
     }
 
-    /// <summary>A template is usable afterwards. Snapshots stay as after step 2, until a live move puts their disk on them.</summary>
+    /// <summary>
+    /// Copies volumes without removing them from the source. A template becomes usable; snapshots stay as after step 2 until a live move
+    /// puts their disk on top of them.
+    /// </summary>
     public async Task<VolumeInfo> ReplicateAsync(string reference, IProgress<double> progress, CancellationToken stop)
     {
         VolumeInfo? replica = null;
@@ -103,12 +108,12 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         return target.KeepTemplate(template);
     }
 
-    /// <summary>It is not in the source: either it never was, or an earlier move ended before its last step.</summary>
+    /// <summary>Handles a volume that is not in the source: either it never was, or an earlier attempt has already removed it.</summary>
     async Task<VolumeInfo> GoOnAsync(string reference)
     {
         if (Guid.TryParseExact(reference.Trim(), "D", out var uuid) && target.Find(uuid) is { IsUsable: true } there)
         {
-            // The move was done, and its answer was lost.
+            // The move has completed, but its reply was lost.
             target.Fenced(there.Name);
             return there;
         }
@@ -117,7 +122,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
                 $"domain {source.Domain} has no volume '{reference.Trim()}', and no volume of that name is being moved from there to " +
                 $"{target.Domain}. 'spm volume list' shows the volumes.");
         using var locked = target.Lock(arrived.Select(volume => volume.Uuid));
-        // By its uuid: it may have got another alias meanwhile.
+        // Check the source again by UUID, because the volume may have been renamed there.
         await source.DepartAsync(arrived[0].Name, _ =>
             throw Refusal.Conflict($"volume {arrived[0].Name} is still in domain {source.Domain}, under another alias. Specify its uuid."));
         // A legal slot shows that step 5 has begun, or that an operator has accepted the copy.
@@ -145,7 +150,10 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         }
     }
 
-    /// <summary>Returns when the source does not have it any more. When it holds it for us again, it stays there.</summary>
+    /// <summary>
+    /// Resolves a removal with an unknown outcome. Returns if the volume is gone from the source; if the source can hold it again, rolls
+    /// back the copy and rethrows.
+    /// </summary>
     async Task AskOnceMoreAsync(IReadOnlyList<MovedVolume> copied, Exception why)
     {
         var stays = false;
@@ -189,7 +197,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         }
     }
 
-    /// <summary>Behind its end a volume reads as zeros: what it goes to may have larger steps.</summary>
+    /// <summary>Pads with zeros beyond the end of the source volume, because the target may allocate in larger units.</summary>
     static async Task ReadAsync(ILeavingChain leaving, MovedVolume volume, long offsetBytes, Memory<byte> into)
     {
         var there = (int)Math.Clamp(volume.AllocatedBytes - offsetBytes, 0, into.Length);

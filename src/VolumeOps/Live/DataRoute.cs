@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>How a guest is to reach a volume on a LUN.</summary>
+/// <summary>The data path through which a guest accesses a volume on a LUN.</summary>
 enum DataRoute
 {
-    /// <summary>As the node's settings say.</summary>
+    /// <summary>The data path that the node is configured to use.</summary>
     Default,
 
     /// <summary>Over NBD.</summary>

@@ -2,19 +2,19 @@ using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>G2: the verdicts on the storage. Each host writes its own; the SPM reads them.</summary>
+/// <summary>G2: stores the commit decisions (verdicts) of live operations. Each host writes its own record, and the SPM reads it.</summary>
 sealed class DecisionStore(IControlArea ground)
 {
     readonly SemaphoreSlim writing = new(1);
 
-    /// <exception cref="Refusal">Neither copy can be believed.</exception>
+    /// <exception cref="Refusal">Both copies of the record are damaged.</exception>
     public async Task<bool> HasAsync(int host, ulong operation) => (await ReadAsync(host)).Newest?.Operations.Contains(operation) ?? false;
 
-    /// <summary>Did the node of this life write its record? An older version writes none.</summary>
+    /// <summary>Whether the host has written its record in this generation. Earlier releases write none.</summary>
     public async Task<bool> IsWrittenAsync(int host, ulong generation) => (await ReadAsync(host)).Of(generation) is not null;
 
-    /// <summary>On return both copies have it: one that is damaged later must not bring back what was there before.</summary>
-    /// <param name="mayBeLost">No volume has a mark of this host, so a damaged record is written anew.</param>
+    /// <summary>Updates both copies, so that later damage to one cannot bring back the previous record.</summary>
+    /// <param name="mayBeLost">No volume has a mark of this host, so a damaged record can safely be replaced.</param>
     public async Task ChangeAsync(int host, ulong generation, Func<IEnumerable<ulong>, IEnumerable<ulong>> change, bool mayBeLost = false)
     {
         await writing.WaitAsync();

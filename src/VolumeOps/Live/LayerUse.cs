@@ -1,15 +1,15 @@
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>What a volume is to the guest that has it open.</summary>
+/// <summary>A volume's role in the chain of the guest that has it open.</summary>
 enum LayerUse
 {
-    /// <summary>The guest writes it.</summary>
+    /// <summary>The active layer, to which the guest writes.</summary>
     Top,
 
-    /// <summary>It is only read, through the volume above it.</summary>
+    /// <summary>A read-only backing layer.</summary>
     Below,
 
-    /// <summary>It lies below, and a merge writes it.</summary>
+    /// <summary>A backing layer into which a merge is writing.</summary>
     Target,
 
     /// <summary>G4: the guest has left for another host, which may write it. This host's QEMU may still be resumed.</summary>

@@ -2,16 +2,20 @@ using System.Globalization;
 
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>G1, G2: completes an operation or takes it back. Its marks go last, so that each step may be interrupted and done again.</summary>
-/// <remarks><code>
-/// mark         with a verdict                                      without
-/// overlay      the parent gets the snapshot's name                 deleted
-/// commit       the parent takes its place; deleted                 stays; the parent is half merged
-/// pull         it gets its grandparent; a snapshot is deleted      stays
-/// departure    deleted                                             stays
-/// arrival      stays                                               deleted
-/// revert       the newer volumes are deleted                       deleted
-/// </code></remarks>
+/// <summary>
+/// G1, G2: completes or rolls back a live operation. Its marks are removed last, so that any interrupted step can be repeated.
+/// </summary>
+/// <remarks>
+/// <code>
+/// mark         with a commit decision (verdict)                              without one
+/// overlay      the parent gets the snapshot's name                           the volume is deleted
+/// commit       the parent replaces the volume, which is deleted              the volume stays; the parent may be half merged
+/// pull         the grandparent becomes the parent; a snapshot is deleted     the volume stays
+/// departure    the volume is deleted                                         the volume stays
+/// arrival      the volume stays                                              the volume is deleted
+/// revert       the newer volumes are deleted                                 the volume is deleted
+/// </code>
+/// </remarks>
 sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore verdicts)
 {
     public async Task EndAsync(ulong operation, LiveEnding how)
@@ -19,7 +23,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         var formerTops = Marked(operation).Where(volume => volume.Mark!.Kind == LiveKind.Revert).SelectMany(top => work.Volumes.Where(volume => volume.Name == top.Mark!.Text));
         foreach (var volume in Involved(operation).Concat(formerTops))
         {
-            // A write whose answer was an error may have landed.
+            // Reread the slot, because a write that reported an error may have landed.
             await work.RefreshAsync(volume);
         }
         var involved = Involved(operation);
@@ -34,7 +38,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
                 last.Add(await ChangeAsync(volume, isDecided, how));
             }
         }
-        // Without our holds, which a removal takes for a user's.
+        // These steps run after the hold is released, because a deletion would mistake it for an activation.
         foreach (var step in last)
         {
             await step();
@@ -48,11 +52,11 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
     public List<VolumeInfo> Involved(ulong operation) =>
         [.. Marked(operation).SelectMany(volume => LiveMarks.Involved(volume, work.Volumes)).DistinctBy(volume => volume.Uuid)];
 
-    /// <summary>Gives the parent of an overlay its name. Without a guest, the first such write is the verdict.</summary>
+    /// <summary>Labels an overlay's parent as the snapshot. For an offline snapshot, the first such write is the commit decision.</summary>
     public Task NameSnapshotAsync(VolumeInfo overlay) => work.WriteSlotAsync(work.Find($"{overlay.Parent}"), slot =>
         slot.AsSnapshot(overlay.Slot!.CreatedUnixSeconds) with { Description = SnapshotLabel.Describe(overlay.Slot, overlay.Mark!.Text), Role = VolumeRole.Internal });
 
-    /// <summary>For the former top of a disk that is reverted, this write is the verdict.</summary>
+    /// <summary>Marks a layer as spare, so that it is deleted. In a revert, this write to the former top is the commit decision.</summary>
     public Task GiveUpAsync(VolumeInfo layer, LiveMark mark) =>
         work.WriteSlotAsync(layer, slot => (mark with { Kind = LiveKind.Spare, Text = "" }).On(slot with { Description = "", Legality = VolumeLegality.Illegal }));
 
@@ -63,7 +67,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         : marked.Exists(volume => volume.Mark!.Kind is LiveKind.Spare or LiveKind.Pull
             || work.Find(volume.Parent)?.Slot?.Description == SnapshotLabel.Describe(volume.Slot!, volume.Mark.Text));
 
-    /// <returns>The step with which its mark goes.</returns>
+    /// <returns>The final step, which removes the volume's mark or deletes the volume.</returns>
     async Task<Func<Task>> ChangeAsync(VolumeInfo volume, bool isDecided, LiveEnding how)
     {
         Task KeepAsync() => work.WriteSlotAsync(volume, LiveMark.Without);
@@ -109,7 +113,10 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         }
     }
 
-    /// <summary>Down to the first one that has another use. From the base up, so that a repetition finds the rest.</summary>
+    /// <summary>
+    /// Marks the snapshots as spare, down to the first that is shared or active. It writes from the base up, so that a retry finds the
+    /// rest.
+    /// </summary>
     async Task GiveUpSnapshotsAsync(VolumeInfo top)
     {
         Stack<VolumeInfo> unused = [];
@@ -147,12 +154,12 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
 
     async Task RemoveCommittedAsync(VolumeInfo upper)
     {
-        // The tag follows the slot by a second write.
+        // Match the tag as well: it is written after the slot, so an interrupted attempt may have left it stale.
         foreach (var child in work.Volumes.Where(child => child.Parent == upper.Uuid || child.Tags.Parent == upper.Uuid))
         {
             await work.NameParentAsync(child, upper.Parent);
         }
-        // For whoever knows no marks.
+        // ILLEGAL keeps out programs that ignore marks.
         await work.WriteSlotAsync(upper, slot => slot with { Legality = VolumeLegality.Illegal });
         await DeleteAsync(upper);
     }
@@ -182,7 +189,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         await work.NameParentAsync(upper, parent);
     }
 
-    /// <summary>Templates stay, and so does whatever somebody else still reads.</summary>
+    /// <summary>Deletes the snapshot that was pulled, unless it is a template, has other children, or is still active.</summary>
     async Task DeletePulledAsync(VolumeInfo upper)
     {
         if (Guid.TryParse(upper.Mark!.Text, out var uuid) && work.Find(uuid) is { Slot: { Role: not VolumeRole.Shared } slot } lower && work.ChildrenOf(lower).Count == 0)
@@ -204,7 +211,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         }
         catch (Refusal) when (work.MayWrite())
         {
-            // It would be refused next time, too, and the disk would stay marked.
+            // A retry would fail too, and the disk would stay marked forever.
             how = LiveEnding.Untouched;
         }
         if (how == LiveEnding.Untouched && FormerBytes(volume) is { } former)
@@ -213,7 +220,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         }
     }
 
-    /// <summary>A QEMU that lives does it itself. One that died may have done it or not.</summary>
+    /// <summary>Sets the backing file name if QEMU has died, and so may not have set it. A running QEMU does that itself.</summary>
     Task NameInHeaderAsync(VolumeInfo volume, Guid parent, LiveEnding how) => how != LiveEnding.Abandoned ? Task.CompletedTask
         : imager.Content.NameParentAsync(work.Layer(volume), parent == Guid.Empty ? null : work.Layer(work.Find($"{parent}")), work.MayWrite, CancellationToken.None);
 

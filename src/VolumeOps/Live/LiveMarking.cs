@@ -5,7 +5,9 @@ namespace OvirtSpm.VolumeOps.Live;
 /// <summary>Creates a volume whose slot has a mark from the beginning. The caller has locked its parent.</summary>
 delegate Task<VolumeInfo> CreateMarked(CreateVolumeRequest request, Func<VolumeSlot, VolumeSlot> amend);
 
-/// <summary>G1: how operations begin. All that can be refused is refused before the first mark; asked again, what is missing is added.</summary>
+/// <summary>
+/// G1: starts live operations by marking volumes. A request is validated before its first mark, and a retry adds whatever is missing.
+/// </summary>
 sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrivals)
 {
     /// <param name="mark">Names the host and the operation.</param>
@@ -23,7 +25,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         _ => throw new InvalidOperationException("a closed set of steps"),
     };
 
-    /// <summary>An empty volume on another one, with the name of a disk.</summary>
+    /// <summary>Creates an empty, marked overlay that takes over the disk's description and type.</summary>
     public Task<VolumeInfo> OverlayAsync(NewLayer layer, VolumeInfo disk, LiveMark mark, IReadOnlyList<string>? devices = null) => create(
         new CreateVolumeRequest($"{layer.Volume}", null, layer.SizeBytes, "cow", null, Parent: $"{layer.Disk}") { Devices = devices },
         slot => mark.On(slot with { Description = disk.Slot!.Description, DiskType = disk.Slot.DiskType }));
@@ -57,12 +59,12 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             await ClaimAsync(snapshots, mark with { Kind = LiveKind.Spare, Text = "" });
         }
-        // QEMU writes all of a raw target.
+        // A raw target needs no zeroing, because QEMU overwrites all of it.
         await create(
             new($"{asked.Volume}", $"{asked.Image}", asked.SizeBytes, asked.Format, null, NoZero: true, Parent: asked.Parent?.ToString())
                 { Devices = asked.Devices },
             slot => mark.On(slot with { Description = asked.Description }));
-        // From here on, the mark of the top covers them.
+        // The top volume's mark covers the snapshots from here on, so remove their own.
         foreach (var snapshot in snapshots)
         {
             await work.WriteSlotAsync(snapshot, LiveMark.Without);
@@ -120,7 +122,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         VolumeSlot Prepared(VolumeSlot slot)
         {
             slot = asked.DeletesSnapshot && !slot.IsSnapshot() ? slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds) : slot;
-            // The SPM extends a volume only as far as its capacity allows.
+            // A commit raises the parent's capacity, because the SPM extends a volume only as far as its capacity allows.
             return asked.Pulls ? slot : slot.WithMerging(true) with { CapacityBytes = upper.Slot!.CapacityBytes };
         }
         if (upper.Mark?.Operation != mark.Operation)
@@ -158,7 +160,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         }
     }
 
-    /// <summary>What is half merged is right only below the volume that would go.</summary>
+    /// <summary>Refuses to remove a volume whose parent is half merged, and thus consistent only below that volume.</summary>
     void RefuseOverHalfMerged(VolumeInfo leaving)
     {
         if (work.Find(leaving.Parent) is { } parent)
@@ -173,7 +175,9 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         return work.WriteSlotAsync(volume, change);
     }
 
-    /// <summary>A request that comes late must not mark a disk that another host has by then.</summary>
+    /// <summary>
+    /// Rereads a volume and requires it to be active on the mark's host, so that a delayed request cannot mark another host's disk.
+    /// </summary>
     async Task<VolumeInfo> UsedAsync(Guid uuid, LiveMark mark)
     {
         var volume = work.Find($"{uuid}");

@@ -1,12 +1,12 @@
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>G1: what follows from a mark, for the SPM and for hosts alike.</summary>
+/// <summary>G1: the restrictions that a mark puts on a volume. Both the SPM and the other hosts apply them.</summary>
 static class LiveMarks
 {
-    /// <summary>Reason of the refusal of a marked volume.</summary>
+    /// <summary>The reason code with which a marked volume is refused.</summary>
     public const string Busy = "OPERATION_OPEN";
 
-    /// <exception cref="Refusal">It has a mark.</exception>
+    /// <exception cref="Refusal">The volume is marked.</exception>
     public static VolumeInfo Unmarked(VolumeInfo volume, string what) => volume.Mark is not { } mark ? volume
         : throw new Refusal(RefusalCode.Conflict, $"volume {volume.Name} {what}: {Describe(mark)}.")
         {
@@ -29,14 +29,16 @@ static class LiveMarks
         return marked.Mark?.Kind switch
         {
             LiveKind.Overlay => [marked, .. parent],
-            // Once the child names the parent, the disk can be activated again and is none of the operation's business.
+            // Once the child is relinked to the parent, the disk can be activated again, and only the marked volume remains involved.
             LiveKind.Commit when ImageChain.ChildrenOf(marked.Parent, all).Length == 1 => [.. ImageChain.ChildrenOf(marked.Uuid, all), marked, .. parent],
             _ => [marked],
         };
     }
 
-    /// <summary>For a deletion, which is the way out where an operation cannot end.</summary>
-    /// <exception cref="Refusal">It has a mark, and a guest may still run on its disk.</exception>
+    /// <summary>
+    /// The check for a deletion. An unused marked volume may be deleted, which is the way out of an operation that cannot finish.
+    /// </summary>
+    /// <exception cref="Refusal">The volume is marked, and a guest may still be using its disk.</exception>
     public static async Task RefuseInWorkAsync(ImageWork work, VolumeInfo volume)
     {
         foreach (var other in volume.Mark is null ? [] : Involved(volume, work.Volumes))
@@ -48,7 +50,9 @@ static class LiveMarks
         }
     }
 
-    /// <summary>oVirt knows no marks, and would start a guest on a volume that a verdict has replaced.</summary>
+    /// <summary>
+    /// Refuses if any volume is marked. oVirt ignores marks, and could start a guest on a volume that a commit decision has superseded.
+    /// </summary>
     public static void RefuseAny(IEnumerable<VolumeInfo> all, string what)
     {
         if (all.FirstOrDefault(volume => volume.Mark is not null) is { } marked)

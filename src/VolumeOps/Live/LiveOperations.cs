@@ -3,7 +3,10 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>The SPM's part in operations that stand as marks on volumes. One step at a time, so that no end overtakes its beginning.</summary>
+/// <summary>
+/// The SPM's part in operations that are recorded as marks (G1). Steps are serialized, so an operation cannot end while it is still
+/// starting.
+/// </summary>
 sealed class LiveOperations
 {
     static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
@@ -19,7 +22,7 @@ sealed class LiveOperations
     readonly ILogger log;
     readonly Dictionary<ulong, string> waitsFor = [];
 
-    /// <summary>Begun since the last attempt to end them; under <see cref="stepping"/>.</summary>
+    /// <summary>Operations with a recent step, which recovery skips once. Guarded by <see cref="stepping"/>.</summary>
     readonly HashSet<ulong> fresh = [];
     volatile TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -67,13 +70,13 @@ sealed class LiveOperations
         }
         finally
         {
-            // As without a QEMU: the conclusion writes the header.
+            // No QEMU has updated the header, so conclude as Abandoned, which writes it.
             await AloneAsync(() => Open().Contains(operation) ? conclusion.EndAsync(operation, LiveEnding.Abandoned) : Task.CompletedTask);
         }
         return work.Find($"{top}");
     }
 
-    /// <summary>For as long as the term lasts: ends operations whose volumes no host uses.</summary>
+    /// <summary>Runs throughout the term, and concludes operations whose volumes are not active on any host.</summary>
     public async Task RecoverAsync(CancellationToken stop)
     {
         using var ending = stop.Register(() => begun.TrySetResult());
@@ -89,7 +92,7 @@ sealed class LiveOperations
                 await begun.Task;
             }
             await Pause.ForAsync(LookInterval, clock, stop);
-            // On the second look: a host activates a volume a moment after it was made.
+            // An operation must be idle in two successive polls, because a host activates a new volume only after its creation.
             idle = stop.IsCancellationRequested ? [] : await EndIdleAsync(idle);
         }
     }
@@ -100,8 +103,8 @@ sealed class LiveOperations
 
     List<ulong> Open() => [.. work.Volumes.Select(volume => volume.Mark).Where(mark => mark is { Kind: not LiveKind.Unknown }).Select(mark => mark!.Operation).Distinct()];
 
-    /// <param name="due">Only these are ended.</param>
-    /// <returns>Those whose volumes no host used.</returns>
+    /// <param name="due">The operations that may be concluded if they are idle.</param>
+    /// <returns>The operations whose volumes were not active on any host.</returns>
     async Task<List<ulong>> EndIdleAsync(List<ulong> due)
     {
         List<ulong> idle = [];
@@ -122,7 +125,7 @@ sealed class LiveOperations
             catch (Exception later)
             {
                 Defects.Note(later, "concluding a live operation");
-                // Whatever it is: one operation that cannot be ended must not cost the pool its SPM.
+                // Catch everything: one operation that cannot be concluded must not end the SPM's term.
                 if (waitsFor.GetValueOrDefault(operation) != later.Message)
                 {
                     log.Warn($"operation {operation:x16} was interrupted and is waiting: {waitsFor[operation] = later.Message}");
@@ -132,7 +135,9 @@ sealed class LiveOperations
         return idle;
     }
 
-    /// <remarks>Looks before it holds: a node that starts does not serve again what another host holds at that moment.</remarks>
+    /// <remarks>
+    /// Checks for users before taking the hold: a restarting node does not restore a volume that another host holds at that moment.
+    /// </remarks>
     async Task EndAbandonedAsync(ulong operation)
     {
         if (await FindUsedAsync(operation) is { } used)
@@ -178,7 +183,7 @@ sealed class LiveOperations
         try
         {
             await step();
-            // R1: also "there is nothing to do" is said only under a term that still lasts.
+            // R1: even "nothing to do" may be reported only while the term is in effect.
             work.Fenced("marks");
         }
         finally

@@ -33,11 +33,13 @@ static class SnapshotList
     public static List<VolumeInfo> WithoutTemplate(IReadOnlyList<VolumeInfo> chain) =>
         [chain[0], .. Pairs(chain).Select(pair => pair.Lower)];
 
-    /// <summary>All that are read through it, the lowest first. Its own chain is whole, so there is no ring.</summary>
+    /// <summary>
+    /// The volume's descendants, parents first; empty for a template. The volume's own chain must be valid, which rules out a cycle.
+    /// </summary>
     public static IEnumerable<VolumeInfo> Above(VolumeInfo volume, IReadOnlyList<VolumeInfo> all) => volume.Slot?.Role == VolumeRole.Shared ? []
         : ImageChain.ChildrenOf(volume.Uuid, all).SelectMany(child => Above(child, all).Prepend(child));
 
-    /// <param name="name">Or the snapshot's alias, or its uuid.</param>
+    /// <param name="name">The snapshot's name, alias or UUID.</param>
     /// <returns>The snapshot, and the volume above it.</returns>
     public static (VolumeInfo Upper, VolumeInfo Lower) Find(IReadOnlyList<VolumeInfo> chain, string? name)
     {
@@ -53,14 +55,14 @@ static class SnapshotList
         };
     }
 
-    /// <param name="what">What gets the name.</param>
+    /// <param name="what">The kind of object that is being named, for the error message.</param>
     public static string Checked(string? name, string what) =>
         name?.Trim() is { Length: > 0 and <= LongestName } plain && plain is not ("." or "..") && !plain.Any(c => c is '/' or '@' || char.IsControl(c)) ? plain
         : throw Refusal.Invalid(
             $"the name of a {what} must be one line of 1 to {LongestName} characters, without '/' or '@', and not only dots. " +
             "Choose another name.");
 
-    /// <exception cref="Refusal">This disk gets no snapshot of that name.</exception>
+    /// <exception cref="Refusal">The disk cannot be snapshotted, or already has a snapshot with this name.</exception>
     public static void CheckNew(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string name)
     {
         const string What = "cannot be snapshotted";
@@ -71,12 +73,12 @@ static class SnapshotList
                 $"disk '{disk.Alias ?? disk.Name}' already has a snapshot '{name}'. Choose another name, or delete that snapshot.");
         }
         ImageWork.RefuseLongest(chain, What);
-        // The longest that it will say: as a snapshot that is being merged.
+        // The slot text is longest when the volume is a snapshot that is being merged.
         ImageWork.RefuseOverfull(disk, What, slot => new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, disk.Name).On(
             slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }).Longest());
     }
 
-    /// <summary>Of a volume that a guest could write.</summary>
+    /// <summary>Requires that the volume is the top of a usable chain, and not a template.</summary>
     public static VolumeInfo Top(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string what)
     {
         foreach (var layer in ChainOf(ImageWork.Usable(disk, what), all).Skip(1))

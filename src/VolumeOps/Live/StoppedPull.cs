@@ -2,11 +2,13 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>Pulls the newest snapshot of an inactive disk, up to its verdict. <see cref="LiveConclusion"/> does the rest.</summary>
-/// <remarks>Copying does not change what the disk reads as, so it needs no record. The mark follows it, and is the verdict.</remarks>
+/// <summary>Pulls the newest snapshot of an inactive disk, up to the commit decision. <see cref="LiveConclusion"/> does the rest.</summary>
+/// <remarks>
+/// The copy does not change the disk's contents, so it needs no record. The mark is written afterwards, and is the commit decision.
+/// </remarks>
 sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
 {
-    /// <returns>The disk.</returns>
+    /// <returns>The UUID of the disk's top volume.</returns>
     public async Task<Guid> RunAsync(VolumeChange.Pull asked, ulong operation, IProgress<double> progress)
     {
         var (upper, lower) = SnapshotList.Find(work.Chain(work.Find(asked.Volume)), asked.Snapshot);
@@ -40,7 +42,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
     {
         var layers = work.Chain(upper).Select(work.Layer).ToList();
         var most = CowSizes.LimitBytes(CowSizes.MaximumBytes(upper.Slot!.CapacityBytes, work.ExtentBytes));
-        // The layer of a file has no size of its own.
+        // The layer of a file reports no real size, so cap it. Any layer must be able to grow to the volume's limit.
         layers[0] = layers[0] with { SizeBytes = Math.Max(Math.Min(layers[0].SizeBytes, DomainLimits.LargestDiskBytes), most) };
         var growing = Task.CompletedTask;
         try
@@ -53,7 +55,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
         }
         catch (Refusal)
         {
-            // QEMU knows only that a write failed.
+            // Prefer the error of a failed extend: QEMU reports only that a write failed.
             await growing;
             throw;
         }

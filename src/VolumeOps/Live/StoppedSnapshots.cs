@@ -2,7 +2,7 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.VolumeOps.Live;
 
-/// <summary>Snapshots of disks that no guest uses, up to their verdict. <see cref="LiveConclusion"/> does the rest.</summary>
+/// <summary>Snapshots or reverts inactive disks, up to the commit decision. <see cref="LiveConclusion"/> does the rest.</summary>
 sealed class StoppedSnapshots(
     ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IVolumeImager imager, IChoice choice)
 {
@@ -22,7 +22,7 @@ sealed class StoppedSnapshots(
         await using var hold = await work.HoldAsync(disks);
         foreach (var disk in disks)
         {
-            // Under the hold: no QEMU can change the image any more.
+            // These checks run under the hold, when no QEMU can change the image.
             await work.RefuseCoveredAsync(disk);
             await drift.FollowAsync(work.Find(disk.Name));
             if (mark.Text == SnapshotLabel.Compaction && work.Find(disk.Name) is { Slot.Format: VolumeFormat.Cow } thin)

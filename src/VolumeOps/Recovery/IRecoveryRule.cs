@@ -1,15 +1,15 @@
 namespace OvirtSpm.VolumeOps.Recovery;
 
-/// <summary>How one kind of operation that nobody attends to any more is brought to its end.</summary>
+/// <summary>Completes or rolls back interrupted operations of one kind.</summary>
 /// <remarks>
-/// Judged from the volume as it is now, never from how far the operation is believed to have come: each step may have happened or not, and
-/// the rule itself may have been interrupted before. Trying again is harmless.
+/// A rule decides from the volume's actual state, never from recorded progress: any step may or may not have taken effect, and the rule
+/// itself may have been interrupted. It must be idempotent.
 /// </remarks>
 interface IRecoveryRule
 {
     OperationKind Kind { get; }
 
-    /// <exception cref="Refusal">It cannot end now; it stays open and is tried again.</exception>
-    /// <exception cref="IOException">As above.</exception>
+    /// <exception cref="Refusal">The operation cannot be finished yet. It stays open and is retried.</exception>
+    /// <exception cref="IOException">The storage failed. The operation stays open and is retried.</exception>
     Task<OperationOutcome> EndAsync(JournalRecord.Begun operation);
 }

@@ -1,11 +1,13 @@
 namespace OvirtSpm.VolumeOps.Recovery;
 
-/// <summary>A merge goes on once its parent was made ILLEGAL: until then nothing had begun that anybody could see.</summary>
+/// <summary>
+/// Resumes a merge whose parent was already set to ILLEGAL. Before that step, no data has changed, so the merge is rolled back.
+/// </summary>
 /// <remarks>
 /// <code>
 /// the volume is gone                       done
-/// it and its parent are both LEGAL         undone
-/// one of them is ILLEGAL                   goes on, see ImageMerge: done
+/// it and its parent are both LEGAL         rolled back
+/// either of them is ILLEGAL                resumed; see ImageMerge
 /// </code>
 /// </remarks>
 sealed class MergeRule(ImageWork work, Func<ImageMerge> merge) : IRecoveryRule

@@ -5,10 +5,10 @@ using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.VolumeOps.Recovery;
 
-/// <summary>S4, C8: brings to an end what a former SPM left open, and what a verb of this one had to leave.</summary>
+/// <summary>S4, C8: completes or rolls back the operations that a former SPM, or a failed request of this one, left open.</summary>
 /// <remarks>
-/// Runs beside the requests, in the same term: the volumes it is about refuse what would get in its way (a mark, a map entry, a lock per
-/// volume). What must wait for a host's map entry is tried again until that host is back, or confirmed dead (R11).
+/// Recovery runs concurrently with requests; marks, map entries and volume locks keep conflicting ones out. An operation that a host's map
+/// entry blocks is retried until that host returns or is confirmed dead (R11).
 /// </remarks>
 sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnumerable<IRecoveryRule> rules, TimeProvider clock, ILogger log)
 {
@@ -17,7 +17,7 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
     readonly FrozenDictionary<OperationKind, IRecoveryRule> rules = rules.ToFrozenDictionary(rule => rule.Kind);
     readonly ConcurrentDictionary<ulong, string> waitsFor = [];
 
-    /// <summary>For as long as the term lasts.</summary>
+    /// <summary>Runs until the term ends.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         var look = Signal();
@@ -26,7 +26,7 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         var underWay = new List<Task>();
         while (!stop.IsCancellationRequested && fence.ClosedBecause is null)
         {
-            // Renewed before looking: what is left behind meanwhile is looked at in the next round.
+            // Reset the signal before the scan, so that an operation that is abandoned during it triggers another round.
             Volatile.Write(ref look, Signal());
             underWay.RemoveAll(task => task.IsCompleted);
             underWay.AddRange(Begin(stop));
@@ -42,7 +42,9 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         await Task.WhenAll(underWay);
     }
 
-    /// <summary>What can be ended at once; one may wait for the end of another.</summary>
+    /// <summary>
+    /// Recovers what it can without waiting. It repeats while it makes progress, because one operation may depend on another.
+    /// </summary>
     public async Task RunOnceAsync()
     {
         for (var before = int.MaxValue; journal.Open.Length is > 0 and var open && open < before; before = open)
@@ -51,10 +53,10 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         }
     }
 
-    /// <summary>Every open operation that nobody attends to, once.</summary>
+    /// <summary>Makes one attempt at each open operation that is not already being worked on.</summary>
     public Task TryAllAsync(CancellationToken stop) => Task.WhenAll(Begin(stop));
 
-    /// <summary>Beside each other: one may copy for hours.</summary>
+    /// <summary>Starts the attempts concurrently, because one of them may copy for hours.</summary>
     List<Task> Begin(CancellationToken stop) =>
         [.. journal.Open.Where(operation => !stop.IsCancellationRequested && journal.TryAttend(operation)).Select(TryAsync)];
 
@@ -69,7 +71,7 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         catch (Exception later)
         {
             Defects.Note(later, "the recovery of an operation");
-            // Whatever it is: one operation that cannot be ended must not cost the pool its SPM, this one and every next.
+            // Catch everything: one unrecoverable operation must not end the term of this SPM and of every successor.
             var why = later is Refusal or IOException ? later.Message : $"{later.GetType().Name}: {later.Message}";
             if (!journal.Open.Contains(operation))
             {

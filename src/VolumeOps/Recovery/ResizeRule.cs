@@ -1,11 +1,11 @@
 namespace OvirtSpm.VolumeOps.Recovery;
 
-/// <summary>A resize goes on: the header may be larger already, and is never made smaller.</summary>
+/// <summary>Completes an interrupted resize. The header may already have the larger size, and is never shrunk.</summary>
 /// <remarks>
 /// <code>
-/// the volume is gone                    undone
-/// its slot has the size                 done
-/// otherwise                             header, slot again: done; whoever uses the volume is waited for
+/// the volume is gone                    rolled back
+/// its slot has the new size             done
+/// otherwise                             header and slot are written again, once the volume is not in use
 /// </code>
 /// </remarks>
 sealed class ResizeRule(ImageWork work, Func<ImageResize> resize) : IRecoveryRule

@@ -3,36 +3,36 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps.Terms;
 
-/// <summary>A pool as its SPM answers for it. Lives as long as the SPM's term.</summary>
+/// <summary>The pool as served by its SPM. An instance lasts for one term.</summary>
 interface ILeadingPool : IWorkingPool
 {
-    /// <summary>For people, who look often.</summary>
+    /// <summary>The pool's space, for status displays that poll it frequently.</summary>
     PoolSpace Space();
 
-    /// <summary>Virtual disks, unfinished ones among them.</summary>
+    /// <summary>The number of volumes, including unfinished ones.</summary>
     int VolumeCount { get; }
 
     /// <inheritdoc cref="VolumeWarnings"/>
     IReadOnlyList<string> Warnings { get; }
 
-    /// <summary>C8: what former SPMs left open, for as long as the term lasts.</summary>
+    /// <summary>C8: recovers the operations that former SPMs left open. Runs until the term ends.</summary>
     Task RecoverAsync(CancellationToken stop);
 
-    /// <summary>What can be ended at once; one may wait for the end of another.</summary>
+    /// <summary>Recovers the open operations that can be finished without waiting, and returns.</summary>
     Task RecoverOnceAsync();
 
-    /// <summary>Says whom people on other machines have to trust.</summary>
-    /// <param name="replaces">The pin of the one that it takes the place of; null where there is none.</param>
+    /// <summary>Stores the certificate of the pool's CA, which remote clients must trust.</summary>
+    /// <param name="replaces">The pin of the CA that is being replaced; null if there is none.</param>
     Task SetAuthorityAsync(byte[] certificate, string? replaces);
 
-    /// <summary>R11: somebody says that a machine is dead.</summary>
-    /// <param name="hosts">All that he may mean.</param>
+    /// <summary>R11: accepts an operator's confirmation that a host is dead.</summary>
+    /// <param name="hosts">The hosts that match the operator's request; there must be exactly one.</param>
     Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name);
 
     /// <summary>R19: only for an SPM that is alone in the pool. It keeps its own timeouts until it exits.</summary>
-    /// <param name="change">Gets the current values.</param>
+    /// <param name="change">Computes the new values from the current ones.</param>
     Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
 
-    /// <summary>This pool as the one that a volume leaves.</summary>
+    /// <summary>This pool as the source of a move.</summary>
     IMoveSource Leaving(RequestId id);
 }

@@ -2,18 +2,20 @@ using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.VolumeOps.Terms;
 
-/// <summary>How this host takes the pool over, whatever its volumes lie on.</summary>
+/// <summary>Port: takes over the pool as SPM. Each kind of shared storage implements it.</summary>
 interface ITakeover
 {
-    /// <summary>Under the SPM lease, whose version is the fence's epoch.</summary>
+    /// <summary>Starts a term. The caller holds the SPM lease, whose version is the fence's epoch.</summary>
     Task<TermStart> BeginAsync(PoolFence fence);
 
-    /// <summary>Walks the reading half of it before it is needed.</summary>
-    /// <remarks>Finds a host whose path to the metadata is broken before the role is given to it, and has the code compiled. Believed is nothing of it:
-    /// the takeover reads again under its lease (R5).</remarks>
+    /// <summary>Performs the reads of a takeover in advance, as a dry run.</summary>
+    /// <remarks>
+    /// This detects a broken path to the metadata before the role is handed to this host, and JIT-compiles the code. The results are
+    /// discarded: the real takeover reads again under its lease (R5).
+    /// </remarks>
     /// <returns>Why this host could not take the pool over; null when it could.</returns>
     Task<string?> RehearseAsync();
 
-    /// <summary>It serves.</summary>
+    /// <summary>Called when the new term starts serving requests.</summary>
     void Begun();
 }

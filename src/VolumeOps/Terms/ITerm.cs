@@ -7,16 +7,18 @@ interface ITerm
 {
     PoolFence Fence { get; }
 
-    /// <summary>Of the metadata, where they have one text that counts its commits.</summary>
+    /// <summary>The metadata's current seqno; null on storage that has none.</summary>
     uint? Seqno { get; }
 
-    /// <summary>What the takeover found and put right, or does not believe, for people.</summary>
+    /// <summary>Messages for the operator about what the takeover repaired or found invalid.</summary>
     IReadOnlyList<string> Notes { get; }
 
-    /// <summary>Changes the pool until the fence closes, or until no more is accepted and all that was is done.</summary>
+    /// <summary>
+    /// Applies changes until the fence closes, or until <see cref="StopAccepting"/> was called and all accepted changes are done.
+    /// </summary>
     Task RunAsync();
 
-    /// <returns>Why a new term should replace this one, as soon as it should; null if there will be no reason.</returns>
+    /// <returns>Completes with a reason as soon as a new term should replace this one, or with null if that will not happen.</returns>
     Task<string?> OutdatedAsync(CancellationToken ended) => Task.FromResult<string?>(null);
 
     void StopAccepting();

@@ -1,9 +1,9 @@
 namespace OvirtSpm.VolumeOps.Terms;
 
-/// <summary>A pool with the work that takes as long as the contents of disks do.</summary>
+/// <summary>A pool that also supports the long-running operations that transfer disk contents.</summary>
 interface IWorkingPool : IStoragePool
 {
-    /// <summary>R24: what became of a request that this pool was asked before, as far as that is kept.</summary>
+    /// <summary>R24: returns the state of an earlier request, or null if it is not recorded.</summary>
     TaskReply? Recall(RequestId id);
 
     Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop);
@@ -14,17 +14,17 @@ interface IWorkingPool : IStoragePool
 
     Task<VolumeReply> DownloadVolumeAsync(string reference, Download download, CancellationToken stop);
 
-    /// <exception cref="Refusal">Another domain is meant, or the fence is closed.</exception>
+    /// <exception cref="Refusal">The request names another domain, or the fence is closed.</exception>
     bool Has(DepartureRequest request);
 
-    /// <summary>Keeps a volume for another domain until that one has it; then it is removed here.</summary>
-    /// <returns>As it was.</returns>
+    /// <summary>Serves a volume to another domain until the copy is confirmed, and then removes it, unless the request keeps it.</summary>
+    /// <returns>The volume as it was before the removal.</returns>
     Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop);
 
     /// <inheritdoc cref="ReplicaRequest"/>
     Task<VolumeReply> ReplicateVolumeAsync(IMoveSource source, string volume, IProgress<double> progress, CancellationToken stop) =>
         throw Refusal.Unsupported("local storage cannot link to a template of another domain. Copy it with 'spm volume create --from'.");
 
-    /// <summary>Takes a volume of another domain in.</summary>
+    /// <summary>Moves a volume from another domain into this one.</summary>
     Task<VolumeReply> ReceiveVolumeAsync(IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop);
 }

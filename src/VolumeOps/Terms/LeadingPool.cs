@@ -7,7 +7,9 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.VolumeOps.Terms;
 
-/// <summary>What the SPM does alike on every kind of shared storage. R24: a repeated request gets its first answer.</summary>
+/// <summary>
+/// The SPM's request handling that is common to all kinds of shared storage. R24: a repeated request is executed only once.
+/// </summary>
 abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFence fence, TimeProvider clock) : ILeadingPool
 {
     readonly GrantChanges grants = new(area, fence, clock);
@@ -18,7 +20,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     RequestDeduplicator Changes => UnlessInterim(Requests);
 
-    /// <summary>The types of the requests that it answers.</summary>
+    /// <summary>The request types that this pool handles.</summary>
     public IEnumerable<Type> Answered => parts.Handlers.Answered;
 
     public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
@@ -170,7 +172,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
                 alias => Task.FromResult(Called(alias).Select(volume => volume.Uuid)),
                 async () =>
                 {
-                    // R41: an earlier release would stop its guest, or cut off its snapshots with 'volume reduce'.
+                    // R41: an earlier release would stop a flat volume's guest, or cut off its internal snapshots with 'volume reduce'.
                     await (request.Flat ? ReleaseGate.RequireAsync(area, "the flat volume was not created") : Task.CompletedTask);
                     return await (request.Replaces is null ? CreateAsync(request, id, origin, progress, stop)
                         : origin is null ? throw Refusal.Invalid("'replaces' applies only to uploads.")
@@ -196,7 +198,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         }
     }
 
-    /// <summary>Describes a volume that has just been named, with the others of that name.</summary>
+    /// <summary>Describes a volume that has just been given an alias, and lists the other volumes with the same alias.</summary>
     VolumeReply Introduce(VolumeInfo volume)
     {
         var namesakes = (volume.Alias is { } alias ? Called(alias) : []).Where(other => other.Uuid != volume.Uuid).ToList();
