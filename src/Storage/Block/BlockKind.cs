@@ -15,7 +15,7 @@ sealed class BlockKind : IStorageKind
 
     public string Summary => "a volume group on a LUN";
 
-    /// <summary>Accepts every address, also that of a device that is not connected yet.</summary>
+    /// <summary>Accepts any address, including that of a device that is not connected yet.</summary>
     public DomainPlace Find(DomainAddress address) => new LunPlace(address);
 
     public Task<HostPreparation> PrepareHostAsync(string? given, int? sectorSize, bool isNew) =>

@@ -3,14 +3,14 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Makes a disk usable on this host: the volume, and read-only everything below it.</summary>
+/// <summary>Activates a disk on this host: the volume itself, and its backing chain read-only.</summary>
 /// <remarks>
-/// From the base up, so that whoever wants to merge or delete a layer sees our entries before the leaf is served; the chain is
-/// followed again afterwards, because it may have been merged in between.
+/// Layers are activated from the base up, so that a merge or deletion sees this host's map entries before the leaf is served. The chain is
+/// then read again, because it may have been merged in the meantime.
 /// </remarks>
 sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimeProvider clock)
 {
-    /// <summary>Whoever has just ended its guest need not wait until the last connection is closed.</summary>
+    /// <summary>How long a deactivation waits for clients to close the volume, so that it can directly follow a guest's shutdown.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     readonly SemaphoreSlim changing = new(1);
@@ -18,14 +18,16 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     /// <summary>Volumes active only because one above them is.</summary>
     readonly HashSet<Guid> below = [];
 
-    /// <summary>Parents that were active without a disk above them when this node started: it may have died between two layers.</summary>
+    /// <summary>Parents found active without their disk at startup. The previous process may have died partway through a chain.</summary>
     readonly HashSet<Guid> orphans = [];
 
-    /// <summary>Names of the guests that have a volume as their disk, as far as this node watches them.</summary>
+    /// <summary>Returns the names of the watched guests that use a volume as a disk.</summary>
     public Func<Guid, IReadOnlyList<string>> GuestsWith { get; init; } = _ => [];
 
-    /// <param name="exclusive">Of the volume itself: what is below it is only read, and several disks may share it.</param>
-    /// <param name="incoming">G4: read-only until its guest has come from another host.</param>
+    /// <param name="exclusive">
+    /// Applies only to the top volume. Its backing volumes are read-only, and may be shared with other disks.
+    /// </param>
+    /// <param name="incoming">G4: the disk's writes are held until its guest has migrated to this host.</param>
     public async Task<ActivateVolumeReply> ActivateAsync(
         string reference, bool readOnly, bool exclusive = false, bool incoming = false, DataRoute route = DataRoute.Default)
     {
@@ -62,7 +64,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 {
                     added.Insert(0, active.Volume);
                 }
-                // G1: a mark may have come since, too.
+                // Reread the chain: it may have been merged, or marked (G1), before the map entries were written.
                 var settled = await LunReader.SettledViewAsync(domain, clock, chain[0].Name);
                 if (!Chain(settled, chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
                 {
@@ -87,8 +89,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    /// <summary>What is active because of it goes, too, unless another active volume needs it.</summary>
-    /// <param name="force">Also when a guest or a program has it open: it loses the disk.</param>
+    /// <summary>Deactivates a volume, and the backing volumes that were activated for it and that no other active disk needs.</summary>
+    /// <param name="force">Deactivate even if a guest or program has the volume open. Its I/O then fails.</param>
     public async Task DeactivateAsync(Guid volume, int? slot, bool force = false)
     {
         await changing.WaitAsync();
@@ -100,7 +102,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             {
                 if (activator.Find(volume) is { ReadOnly: true } && below.Add(volume))
                 {
-                    // It was activated by itself, too: from now on it is active only for the disk above it.
+                    // The volume was also activated explicitly. Drop that activation, and keep it active as a backing volume.
                     return;
                 }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
@@ -114,7 +116,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             if (view.Find(volume) is { } disk && ImageChain.Of(disk, view.Find) is ImageChain.Whole { Volumes: var own })
             {
                 await AdoptOrphansAsync(own);
-                // Of a disk that was not active, only what is idle: a guest may have gone on in its parent after a merge.
+                // If the disk was not active, release only idle layers: after a merge, a guest may be running on its parent.
                 var open = chains.Exists(chain => chain[0].Uuid == volume) ? [] : await InUseAsync(own);
                 var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
                 await ReleaseAsync([.. own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open)], force);
@@ -126,7 +128,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    /// <summary>Those that are active by themselves, and not only below another one.</summary>
+    /// <summary>The volumes that were activated explicitly, rather than only as backing volumes.</summary>
     public async Task<IReadOnlyList<Guid>> DisksAsync()
     {
         await changing.WaitAsync();
@@ -140,7 +142,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    /// <summary>Changes the use of one volume below a running guest.</summary>
+    /// <summary>Changes a volume's role and access mode while its guest is running.</summary>
     public async Task TurnAsync(Guid volume, LayerUse use)
     {
         await changing.WaitAsync();
@@ -156,8 +158,10 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    /// <summary>Deactivates one volume that a running guest has let go; what is below it stays.</summary>
-    /// <param name="formerChild">If given, it stays where it was activated by itself, or another active volume lies on it.</param>
+    /// <summary>Deactivates one volume that a running guest has closed. Its backing volumes stay active.</summary>
+    /// <param name="formerChild">
+    /// If given, the volume stays active if it was activated explicitly, or backs an active volume other than this one.
+    /// </param>
     public async Task CloseAsync(Guid volume, Guid? formerChild)
     {
         await changing.WaitAsync();
@@ -182,10 +186,10 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             + "'spm volume deactivate --force' disconnects the disk from it, and any data it has not written yet is lost.";
     }
 
-    /// <summary>Ends deactivations that the storage cut short.</summary>
+    /// <summary>Completes deactivations that were interrupted by a storage failure.</summary>
     /// <remarks>
-    /// The last write of one may clear the entry and come back as failed. Then the volume may be deleted before anybody asks again, and its
-    /// slot would be held here for a volume that is gone for as long as this node runs.
+    /// The last write of a deactivation may clear the map entry and still report an error. The volume could then be deleted before the
+    /// caller retries, and this node would keep its slot in use until it restarts.
     /// </remarks>
     public async Task EndDeactivationsAsync()
     {
@@ -197,12 +201,12 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             }
             catch (Exception later) when (later is Refusal or IOException)
             {
-                // Writes that have not returned, or storage that still does not answer: asked again.
+                // Writes are still in flight, or the storage is still unavailable. The next call retries.
             }
         }
     }
 
-    /// <summary>After a restart: what is read-only below another active volume was activated with it.</summary>
+    /// <summary>Rebuilds the state after a restart, assuming that the backing volumes of an active volume were activated with it.</summary>
     public async Task RestoredAsync()
     {
         if (activator.Active.All(active => !active.ReadOnly))
@@ -226,7 +230,10 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    /// <summary>Repeating the interrupted command completes it. A parent that a program has open was activated for that one.</summary>
+    /// <summary>
+    /// Treats the chain's orphans as its backing volumes, so that repeating an interrupted command completes it. An orphan that is in use
+    /// counts as explicitly activated.
+    /// </summary>
     async Task AdoptOrphansAsync(IReadOnlyList<VolumeInfo> chain)
     {
         var found = chain.Skip(1).Where(layer => orphans.Remove(layer.Uuid) && activator.Find(layer.Uuid) is not null).ToList();
@@ -281,7 +288,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         return new DiskLayer(volume.Uuid, active.Served.SocketPath, active.Export.OutlivesNode, volume.Slot!.Format == VolumeFormat.Raw, active.ReadOnly);
     }
 
-    /// <summary>Everything QEMU is told to open the disk: names in headers are not followed.</summary>
+    /// <summary>The QEMU block nodes for one layer. The backing node is explicit, so QEMU never follows the name in a header.</summary>
     IEnumerable<string> Nodes(VolumeInfo layer)
     {
         var active = activator.Find(layer.Uuid)!;

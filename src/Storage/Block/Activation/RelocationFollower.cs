@@ -44,7 +44,7 @@ sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVo
 
     public static bool IsDraining(VolumeGroup group) => group.PhysicalVolumes.Any(pv => !pv.IsAllocatable);
 
-    /// <exception cref="Refusal">Its table differs from the metadata and cannot be replaced.</exception>
+    /// <exception cref="Refusal">The volume's table differs from the metadata and cannot be replaced.</exception>
     public async Task FollowAsync(ActiveVolume there, VolumeGroup group)
     {
         var live = there.Export.Table;

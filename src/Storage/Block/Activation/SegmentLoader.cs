@@ -6,7 +6,7 @@ sealed class SegmentLoader(PoolDomain domain, ActiveVolumes active)
     readonly AnswerCheck answers = new(domain);
 
     /// <summary>Reads the metadata, and looks for devices that were added.</summary>
-    /// <returns>True when this host sees more than before.</returns>
+    /// <returns>True if this host sees more devices than before.</returns>
     public async Task<bool> LookForDevicesAsync()
     {
         var before = domain.Devices.Seen.Count;

@@ -151,7 +151,7 @@ sealed class VolumeActivator
             }
             if (!membership.IsValid)
             {
-                // R12: read again, since the storage may have kept us waiting past the deadline.
+                // R12: check again, because slow storage may have delayed the activation past the deadline.
                 throw Refusal.Unavailable("this node lost its host id while activating the volume. See 'spm status', and try again.");
             }
             var there = await Exporter.ServeAsync(view, now, slot, readOnly, lease, route: route);

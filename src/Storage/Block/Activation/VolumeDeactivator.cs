@@ -7,7 +7,7 @@ sealed class VolumeDeactivator(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeRestorer restorer, TimeProvider clock,
     ILogger log)
 {
-    /// <summary>How long a deactivation waits for writes that the device has not returned.</summary>
+    /// <summary>How long a deactivation waits for writes in flight.</summary>
     public static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How long to retry an open device. udev opens it briefly after each writer closes it, which prevents its removal.</summary>
@@ -110,7 +110,7 @@ sealed class VolumeDeactivator(
         {
             if (domain.Devices.MissingOfSlot(slot) is { } absent)
             {
-                // R7: nothing proves that a former life's writes have returned from there.
+                // R7: without the lock on that device, nothing proves that the previous process's writes to it have completed.
                 throw Refusal.Unavailable($"the volume is stored on {absent}, which this host does not see: "
                     + "it stays marked active on the LUN until this host sees that device again or reboots.");
             }

@@ -32,7 +32,7 @@ sealed class VolumeRestorer(
     /// </remarks>
     public async Task RestoreAsync()
     {
-        // A deactivation meanwhile would clear an entry that has been read here, and its volume would be served without one.
+        // A concurrent deactivation could clear an entry after it was read here, and its volume would be served without one.
         await active.Changing.WaitAsync();
         try
         {

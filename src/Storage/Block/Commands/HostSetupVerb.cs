@@ -6,7 +6,7 @@ using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.Block.Commands;
 
-/// <summary><c>spm host setup</c>: what this host's lvm2 should be told so that it never opens a pool's LUNs.</summary>
+/// <summary><c>spm host setup</c>: configures this host's lvm2 so that it never opens a pool's LUNs.</summary>
 static class HostSetupVerb
 {
     public static Command Create()

@@ -8,7 +8,9 @@ using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.Block.Commands;
 
-/// <summary><c>spm metadata …</c>: the volume group's text, straight on the LUN, as lvm2's vgck, pvck, vgcfgbackup and vgcfgrestore see it.</summary>
+/// <summary>
+/// <c>spm metadata …</c>: checks, dumps and restores the LVM metadata directly on the LUN, like vgck, pvck, vgcfgbackup and vgcfgrestore.
+/// </summary>
 static class MetadataVerbs
 {
     static readonly Option<bool> json = CommonOptions.Json();

@@ -8,7 +8,7 @@ using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.Block.Commands;
 
-/// <summary><c>spm domain resize-device</c>: LUNs that were made larger.</summary>
+/// <summary><c>spm domain resize-device</c>: adds the new space of enlarged LUNs to the domain.</summary>
 static class ResizeDeviceVerb
 {
     public static Command Create()

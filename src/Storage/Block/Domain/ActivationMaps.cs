@@ -3,7 +3,9 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>The activation maps on the LUN. Each host writes its own; whoever frees extents or activates reads all (R10).</summary>
+/// <summary>
+/// The activation maps on the LUN. Each host writes its own, and reads all of them before it activates a volume or frees extents (R10).
+/// </summary>
 sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 {
     readonly SemaphoreSlim writing = new(1);
@@ -13,16 +15,16 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 
     public int HostId => hostId;
 
-    /// <summary>R11: asked of a slot that nobody here holds: does this machine's kernel still map its volume?</summary>
+    /// <summary>R11: whether the volume of a slot that this process is not serving is still mapped by the kernel.</summary>
     /// <remarks>Guests write through such a map without this process, so R7's lock proves nothing about their writes.</remarks>
     public Func<int, bool> IsMapped { get; init; } = _ => false;
 
-    /// <summary>Takes a slot for one use by this process: a volume being created, or one being activated and served.</summary>
+    /// <summary>Reserves a slot for one use in this process: the SPM's work on a volume, or an activation.</summary>
     /// <remarks>
-    /// The entry on the LUN is one bit for both uses: without this, the end of a creation would clear the entry of an activation
-    /// that began the moment the volume became visible, and another host could write it (R10).
+    /// Both uses share one map entry. Without the reservation, the end of a creation could clear the entry of an activation that started as
+    /// soon as the volume appeared, and another host could then write to it too (R10).
     /// </remarks>
-    /// <returns>False while another use has it.</returns>
+    /// <returns>False if the slot is already held.</returns>
     public bool TryHold(int slot)
     {
         lock (held)
@@ -31,9 +33,11 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>Takes every slot that our map says this machine and boot had active before.</summary>
-    /// <remarks>Entries are read and slots taken under the lock that clearing them needs: what is returned here stays marked until it is released.</remarks>
-    /// <param name="already">Slots the caller holds.</param>
+    /// <summary>Holds every slot that this host's map lists as active for this machine and boot.</summary>
+    /// <remarks>
+    /// This runs under the lock that clearing an entry requires, so the returned entries stay set until their slots are released.
+    /// </remarks>
+    /// <param name="already">The slots that the caller already holds.</param>
     public async Task<IReadOnlyList<(int Slot, ActivationMode Mode)>> HoldMarkedAsync(IReadOnlySet<int> already)
     {
         await writing.WaitAsync();
@@ -43,7 +47,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             return
             [
                 .. own.Parts.Where(part => part.Sector is { IsIdle: false } sector && sector.Owner == self).SelectMany(part => part.Sector!.Active())
-                    // What the SPM of an earlier life worked on was served to nobody; adopting the host id clears its entry (R11).
+                    // A "working" entry of a previous process was never served to a guest. AdoptAsync clears it (R11).
                     .Where(entry => entry.Mode is not ActivationMode.Working && (already.Contains(entry.Slot) || TryHold(entry.Slot))),
             ];
         }
@@ -61,7 +65,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>R40: the metadata says that this boot is over, so other hosts disregard its entries.</summary>
+    /// <summary>R40: whether the metadata records this boot as fenced, in which case other hosts disregard its entries.</summary>
     public bool IsFenced(VolumeGroup group) => group.Tags.Contains(new FencedBoot(hostId, self.BootId).Tag);
 
     /// <summary>As <see cref="IsFenced"/>, by the metadata that is on the LUN now.</summary>
@@ -80,30 +84,30 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     public async Task<ActivationTable> ReadAllAsync() =>
         (last = await ReadStoredAsync(domain, last)).Without(FencedBoot.In(domain.Latest.Tags));
 
-    /// <summary>For whoever writes none of them.</summary>
+    /// <summary>Reads all maps, for a caller that has no map of its own.</summary>
     public static async Task<ActivationTable> ReadAllAsync(PoolDomain domain) =>
         (await ReadStoredAsync(domain, null)).Without(FencedBoot.In(domain.Latest.Tags));
 
     /// <param name="last">An earlier table of the same pool.</param>
     static async Task<ActivationTable> ReadStoredAsync(IControlArea domain, ActivationTable? last)
     {
-        // A quarter of a mebibyte for every activation and removal: lent, and parsed only where it changed.
+        // Every activation and deletion reads all hosts' maps, so pool the large buffer and parse only what has changed.
         var buffer = ArrayPool<byte>.Shared.Rent(domain.Layout.ActivationMapBytes);
         var bytes = buffer.AsMemory(0, domain.Layout.ActivationMapBytes);
         await domain.Spm.ReadAsync(domain.Layout.ActivationMaps.OffsetBytes, bytes);
         var table = ActivationTable.Read(domain.Layout, domain.Superblock.Pool, bytes.Span, last);
-        // Not after a failure: whoever gave up on a read does not know whether the device is done with the memory.
+        // Deliberately not returned after a failure: an abandoned read may still be filling the buffer.
         ArrayPool<byte>.Shared.Return(buffer);
         return table;
     }
 
     public Task<HostActivations> ReadOwnAsync() => StoredActivations.ReadAsync(domain, hostId);
 
-    /// <summary>Says on the LUN what this host may do with a volume; durable on return.</summary>
-    /// <exception cref="Refusal">R11: the entries are another machine's, or the map cannot be believed.</exception>
+    /// <summary>Sets this host's map entry for a slot. The entry is durable on return.</summary>
+    /// <exception cref="Refusal">The map has another machine's entries or is damaged (R11), or this boot was fenced (R40).</exception>
     public async Task SetAsync(int slot, ActivationMode mode, ulong generation)
     {
-        // One sector holds many volumes: two changes at once would lose one of them.
+        // One sector holds many entries, so concurrent read-modify-writes would lose an update.
         await writing.WaitAsync();
         try
         {
@@ -120,11 +124,14 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>Entries may be left that nobody uses: <see cref="ClearLeftBehindAsync"/> looks again.</summary>
+    /// <summary>Notes that stale entries may exist, so that the next <see cref="ClearLeftBehindAsync"/> checks for them.</summary>
     public void MayHaveLeftBehind() => leftBehind = true;
 
-    /// <summary>Clears entries whose last write failed: nobody else could while this process runs, and what they keep can never be given away.</summary>
-    /// <exception cref="IOException">Ask again.</exception>
+    /// <summary>
+    /// Clears stale entries, such as those left by a failed write. No other host can while this node runs, and they keep extents from being
+    /// freed.
+    /// </summary>
+    /// <exception cref="IOException">The storage failed; the next call retries.</exception>
     public async Task ClearLeftBehindAsync(ulong generation)
     {
         if (!leftBehind)
@@ -155,12 +162,14 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>R11: clears what an earlier life of this machine left, except the slots that this process holds.</summary>
+    /// <summary>
+    /// R11: clears the entries that an earlier process on this machine left, except for the slots that this process holds.
+    /// </summary>
     /// <remarks>
-    /// The caller holds R7's lock, so every write of that life has returned, and its sockets died with it. Entries of an earlier
-    /// boot of this machine are void altogether. Entries of another machine stay, and this host id is then not ours to use.
-    /// A host id that was lost and taken again finds volumes served and creations with writes on their way: those slots are held,
-    /// and one that is taken while this runs writes its entry after it, under the same lock.
+    /// The caller holds the lock of R7, so all writes of that process have completed, and its sockets are closed. Entries of an earlier
+    /// boot are cleared unconditionally. Entries of another machine stay, and make this host id unusable here.
+    /// When a running node reacquires its host id, the slots of its active volumes and running creations are held, and so keep their
+    /// entries. A slot that is taken during this call gets its entry afterwards, under the same lock.
     /// </remarks>
     public async Task<IReadOnlyList<string>> AdoptAsync(ulong generation)
     {
@@ -171,7 +180,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
         catch
         {
-            // C8: what it would have cleared keeps volumes from being removed until it is.
+            // C8: retry later, because a stale entry blocks the deletion of its volume.
             leftBehind = true;
             throw;
         }
@@ -214,13 +223,13 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             }
             if (IsMapped(slot))
             {
-                // R11: cleared after checking this machine's tables. Whoever has the map open writes without this process.
+                // R11: keep the entry while the kernel's map is open, because its user can write without this process.
                 leftBehind = true;
                 continue;
             }
             if (domain.Devices.MissingOfSlot(slot) is { } absent)
             {
-                // R7: on a device that this life has not open no lock of ours proves that the former life's writes have returned.
+                // R7: this process has no lock on that device, so nothing proves that its predecessor's writes to it have completed.
                 leftBehind = true;
                 notes.Add(
                     $"slot {slot} was left active by an earlier run of this node and stays active: " +

@@ -3,13 +3,13 @@ using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>What adopting a domain of oVirt adds to it, all of it in one commit, or why that cannot be. Nothing else of it changes.</summary>
+/// <summary>What adopting an oVirt domain adds to it, in a single commit. Nothing else in the domain changes.</summary>
 /// <param name="Place">The free extent that becomes the volume <c>spm</c>.</param>
-/// <param name="OffsetBytes">Where that is on the LUN.</param>
-/// <param name="Notes">What a person should know before it is done.</param>
+/// <param name="OffsetBytes">The offset of that extent on the LUN.</param>
+/// <param name="Notes">Warnings to show to the operator beforehand.</param>
 sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetBytes, ImmutableArray<string> Tags, ImmutableArray<string> Notes)
 {
-    /// <exception cref="Refusal">It cannot be adopted as it is.</exception>
+    /// <exception cref="Refusal">The domain cannot be adopted in its current state.</exception>
     public static async Task<AdoptionPlan> MakeAsync(StorageDomain domain, AdoptionOptions options)
     {
         if (!PoolTags.AreValidTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds))
@@ -31,7 +31,7 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
         }
         if (group.Tags.FirstOrDefault(PoolTags.IsOurs) is { } ours)
         {
-            // Its maps and its journal are lost with the volume: hosts of ours may still have volumes active.
+            // The activation maps and the journal were lost with that volume, so ovirt-spm hosts may still have volumes active.
             throw Refusal.Damaged(
                 $"{what}: its tag {ours} shows that it was adopted before, but its volume 'spm' is missing. Restore that volume with " +
                 "'spm metadata restore' or, if no host serves a volume of the domain, remove the ovirt-spm tags with vgchange --deltag.");
@@ -47,7 +47,7 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
                 $"{what}: writing requires two active metadata copies on its device (R5). oVirt creates two: " +
                 "enable them with pvchange --metadataignore n.");
         }
-        // On the first device, like the leases: the other devices carry nothing but extents of volumes.
+        // Allocate on the first device, like the leases: the other devices store only volume data.
         var trial = new VolumeGroupDraft(group, pv => pv.Index == 0);
         switch (trial.CreateLinear(SpecialVolumes.Spm.Name, LvmUuid.FromRandomBytes(new byte[LvmUuid.Length]), 1, [], DateTimeOffset.UnixEpoch, "plan"))
         {
@@ -69,7 +69,7 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
     {
         if (options.WatchdogTimeoutSeconds > 0)
         {
-            // sanlock writes its value nowhere on the LUN: nobody else can find out that the two differ.
+            // sanlock does not record its watchdog timeout on the LUN, so a mismatch cannot be detected.
             yield return
                 $"the watchdog timeout of {options.WatchdogTimeoutSeconds} s must match sanlock's on every host that uses this domain " +
                 "(watchdog_fire_timeout in sanlock.conf; 60 s by default): otherwise a host is considered dead before it is reset.";

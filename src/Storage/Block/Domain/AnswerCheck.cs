@@ -2,16 +2,18 @@ using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>R12: an SPM's answer gives a volume no bytes that were another one's when this host read the metadata last.</summary>
+/// <summary>
+/// R12: verifies that an extend reply contains no extents that belong to another volume in the metadata that this host last read.
+/// </summary>
 /// <remarks>
-/// A second wall: an answer costs no read of the LUN, so what was given away since is not known here. Where the bytes seem to be somebody's,
-/// which is so when a volume was deleted since, the LUN is read.
+/// This is a second line of defense. It normally costs no I/O, and so misses newer allocations. An apparent conflict, which a deletion can
+/// also cause, is checked against freshly read metadata.
 /// </remarks>
 sealed class AnswerCheck(PoolDomain domain)
 {
     (VolumeGroup Group, ExtentOwners Owners)? known;
 
-    /// <returns>Why the answer is not loaded; null when nothing speaks against it.</returns>
+    /// <returns>Why the reply must not be loaded; null if it is acceptable.</returns>
     public async ValueTask<Refusal?> ObjectionAsync(ExtendVolumeReply reply)
     {
         if (Objection(domain.Latest, reply) is null)

@@ -2,7 +2,7 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>Reads everything on a LUN and says what cannot be believed, with the place. Changes nothing, guesses nothing.</summary>
+/// <summary>Validates all on-disk structures of a block domain, and reports each problem with its location. Writes nothing.</summary>
 static class DomainCheck
 {
     public static async Task<CheckReport> RunAsync(ILun lun)
@@ -66,7 +66,9 @@ static class DomainCheck
         return new CheckReport(findings.All(f => f.Ok), findings);
     }
 
-    /// <summary>A used area there would keep an older text than the first device, and stock lvm2 would complain of it.</summary>
+    /// <summary>
+    /// Checks that the other devices' metadata areas are ignored. An active one would keep a stale text, which stock lvm2 warns about.
+    /// </summary>
     static async Task CheckOthersAsync(StorageDomain domain, List<Finding> findings)
     {
         foreach (var pv in domain.Group.PhysicalVolumes.Skip(1))

@@ -2,12 +2,12 @@ using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>Where the bytes of a domain's volumes are, as far as this host sees the devices.</summary>
+/// <summary>Resolves a domain's physical volumes and extents to the devices that are visible on this host.</summary>
 /// <remarks>
-/// A device that this host does not see gets no flag MISSING in the text: other hosts may see it, and stock lvm2 would refuse every change of
-/// such a group. This host refuses what lies there and, as SPM, gives no extent of it away.
+/// A device that this host cannot see is not flagged MISSING in the metadata: other hosts may see it, and stock lvm2 would refuse to change
+/// such a group. Instead, this host refuses the volumes on that device and, as SPM, allocates no extents from it.
 /// </remarks>
-/// <param name="latest">The newest group that was read.</param>
+/// <param name="latest">Returns the most recently read metadata.</param>
 sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 {
     public const string RescanAdvice = "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME')";
@@ -19,26 +19,26 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
     /// <summary>Devices that were enlarged, and that this host still sees at their old size.</summary>
     public IEnumerable<PhysicalVolume> Short() => latest().PhysicalVolumes.Where(pv => SizeOf(pv) < latest().EndOf(pv));
 
-    /// <returns>Null when this host does not see it.</returns>
+    /// <returns>Null if the device is not visible on this host.</returns>
     public long? SizeOf(PhysicalVolume pv) => Data(pv.Uuid)?.SizeBytes;
 
-    /// <summary>Where this host has it, or else where it was last seen.</summary>
+    /// <summary>The device's path on this host or, if it is not visible, the path recorded in the metadata.</summary>
     public string PathOf(PhysicalVolume pv) => pv.Index == 0 ? lun.Path : lun.Others.Metadata(pv.Uuid)?.Name ?? pv.DeviceHint;
 
     public bool Sees(PhysicalVolume pv) => Data(pv.Uuid) is not null;
 
-    /// <returns>What this host does not see of the domain, for people; as it last read the metadata.</returns>
+    /// <returns>Descriptions of the devices in the latest metadata that are not visible on this host.</returns>
     public IEnumerable<string> Missing() => latest().PhysicalVolumes.Where(pv => !Sees(pv)).Select(Describe);
 
-    /// <summary>Extents that this host as SPM could give away.</summary>
+    /// <summary>The number of free extents that this host could allocate as SPM.</summary>
     public long FreeExtents(VolumeGroup group) => new VolumeGroupDraft(group, Sees).FreeExtents;
 
-    /// <returns>Which of its devices this host does not see, for people; null when all are there.</returns>
+    /// <returns>A description of the volume's first device that is not visible on this host; null if there is none.</returns>
     public string? Missing(VolumeGroup group, LogicalVolume volume) => volume.IsLinear
         ? volume.Segments.Select(segment => group.PhysicalVolumes[segment.Areas[0].PvIndex]).FirstOrDefault(pv => !Sees(pv)) is { } pv ? Describe(pv) : null
         : null;
 
-    /// <summary>As <see cref="Missing(VolumeGroup, LogicalVolume)"/>, of whatever has this slot.</summary>
+    /// <summary>Like <see cref="Missing(VolumeGroup, LogicalVolume)"/>, for the volume in this slot.</summary>
     public string? MissingOfSlot(int slot)
     {
         var group = latest();
@@ -46,7 +46,7 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
             .Where(volume => VolumeTags.Parse(volume.Tags, out _).Slot == slot).Select(volume => Missing(group, volume)).FirstOrDefault(text => text is not null);
     }
 
-    /// <exception cref="Refusal">It lies on a device that this host does not see.</exception>
+    /// <exception cref="Refusal">The volume is on a device that is not visible on this host.</exception>
     public void Require(VolumeGroup group, string volume)
     {
         if (group.Find(volume) is { } lv && Missing(group, lv) is { } absent)
@@ -55,12 +55,12 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
         }
     }
 
-    /// <exception cref="Refusal">It lies on a device that this host does not see.</exception>
+    /// <exception cref="Refusal">The volume is on a device that is not visible on this host.</exception>
     public SegmentTable Table(VolumeGroup group, LogicalVolume volume) => new(
         VolumeMapping.Map(group, volume).Select(range => Segment(volume.Name, group.PhysicalVolumes[range.PvIndex].Uuid, range.PvOffsetBytes, range.LengthBytes)),
         group.Epoch ?? 0, group.Seqno);
 
-    /// <exception cref="Refusal">It lies on a device that this host does not see.</exception>
+    /// <exception cref="Refusal">The segment is on a device that is not visible on this host.</exception>
     public VolumeSegment Segment(string volume, SegmentReply segment) => LvmUuid.TryParse(segment.PvUuid.AsSpan(), out var pv)
         ? Segment(volume, pv, segment.PvOffsetBytes, segment.LengthBytes)
         : throw Refusal.Damaged($"volume {volume}: '{segment.PvUuid}' is not the uuid of a device.");

@@ -1,16 +1,16 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>A system id of ours in the volume group: stock lvm2 then takes the group for another machine's, whichever host it runs on.</summary>
+/// <summary>Guards a domain with an LVM system ID, so that stock lvm2 on any host treats the volume group as foreign.</summary>
 /// <remarks>
-/// Every host of ours reads and writes the metadata natively and asks the fence, not lvm2, so no host needs the id. Measured with lvm2 2.03.16:
-/// each of the commands below is refused or not, as <c>LvmGuardTests</c> tries them. Off unless it is asked for: with it <c>vgs</c> shows the group
-/// with <c>--foreign</c> only, and oVirt does not find it.
+/// ovirt-spm accesses the metadata natively, under its fence, so no host needs to have that ID. The lists below were measured with lvm2
+/// 2.03.16; see <c>LvmGuardTests</c>. The guard is off by default, because <c>vgs</c> then shows the group only with <c>--foreign</c>, and
+/// oVirt does not find it.
 /// </remarks>
 static class DomainGuard
 {
     const string Prefix = "ovirt-spm.";
 
-    /// <summary>lvm2 takes two volumes' times from two commands; ours are made in one go.</summary>
+    /// <summary>Volumes whose creation times are at most this far apart are assumed to come from one commit.</summary>
     static readonly TimeSpan OneMoment = TimeSpan.FromSeconds(1);
 
     static readonly string[] Refused =
@@ -37,15 +37,15 @@ static class DomainGuard
             group.SystemId.Length == 0 ? [] : Refused, NotStopped, group.Seqno, changed);
     }
 
-    /// <summary>What speaks against hiding the domain from lvm2: VDSM works through it, and would not find the domain any more.</summary>
-    /// <returns>Why, for people; null when the domain is ours alone.</returns>
+    /// <summary>Checks whether oVirt may use the domain. VDSM works through lvm2, so it would not find a guarded domain.</summary>
+    /// <returns>The evidence, for an error message; null if the domain belongs to ovirt-spm alone.</returns>
     public static string? SharedWithOvirt(StorageDomain domain, VolumeGroup group)
     {
         if (domain.Description.Pool is { } pool)
         {
             return $"it is attached to the oVirt data center {pool}";
         }
-        // One commit of ours makes all special volumes; where `spm` came later, or is not there, another program made the domain.
+        // ovirt-spm creates all special volumes in one commit. If `spm` is newer or missing, another program created the domain.
         return group.Find(SpecialVolumes.Spm.Name)?.CreationTime is { } ours && group.Find(SpecialVolumes.Metadata.Name)?.CreationTime is { } theirs
             && (ours - theirs).Duration() <= OneMoment
             ? null : "oVirt created it";

@@ -5,7 +5,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <summary>Reads the images of a domain's cow volumes straight from the LUN, several at a time.</summary>
 sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string>> users)
 {
-    /// <summary>As many as the data lane has threads.</summary>
+    /// <summary>The number of images that are read concurrently, which matches the data lane's thread count.</summary>
     const int AtOnce = 8;
 
     /// <param name="reference">One volume; null for every cow volume of the domain.</param>
@@ -51,7 +51,7 @@ sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string
         }
     }
 
-    /// <exception cref="Qcow2Refused">Its bytes are not all on this LUN.</exception>
+    /// <exception cref="Qcow2Refused">The volume is not linear, or is on a device that this host cannot see.</exception>
     VolumeImage Open(VolumeInfo volume)
     {
         var lv = view.Group.Find(volume.Name)!;

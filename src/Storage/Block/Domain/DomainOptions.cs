@@ -1,9 +1,9 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>What a new domain is to be.</summary>
-/// <param name="ExtentSizeBytes">128 MiB for every oVirt domain; smaller ones are ours alone, for tests and benchmarks.</param>
+/// <summary>The settings of a new domain.</summary>
+/// <param name="ExtentSizeBytes">oVirt requires 128 MiB. Smaller sizes work only with ovirt-spm, and are for tests and benchmarks.</param>
 /// <param name="Wipe">Overwrite whatever is on the LUN, unless hosts use it.</param>
-/// <param name="Wait">When wiping: hosts that stopped renewing are waited for until they are proven dead.</param>
+/// <param name="Wait">When wiping, wait until hosts that have stopped renewing are proven dead.</param>
 sealed record DomainOptions(
     Guid Domain,
     string Description = "",
@@ -13,7 +13,7 @@ sealed record DomainOptions(
     bool Wipe = false,
     bool Wait = false)
 {
-    /// <summary>Paths of the devices behind the first one.</summary>
+    /// <summary>The paths of the additional devices.</summary>
     public IReadOnlyList<string> Others { get; init; } = [];
 
     public bool IsQuickTakeover { get; init; }

@@ -2,14 +2,14 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>Makes a LUN empty again. Refused while a host holds a host id in the domain or has a volume of it active.</summary>
+/// <summary>Removes a domain by wiping its labels. Refused while any host holds a host id in the domain or has a volume active.</summary>
 sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
 {
-    /// <returns>Devices that still carry their labels, for people.</returns>
+    /// <returns>A message for each device whose label could not be wiped.</returns>
     public async Task<IReadOnlyList<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop)
     {
         var read = await lun.ReadGroupAsync();
-        // Only what is known to be a domain is removed: another program's file system or volume group is not ours to empty.
+        // Wipe only a recognized domain, never another program's file system or volume group.
         if (read.Group is not { } group)
         {
             throw Refusal.Damaged(
@@ -38,7 +38,7 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
                     "Remove it with lvm2's vgremove and pvremove.");
         }
         await lun.Others.LookAsync(group);
-        // The first device first: nothing finds the others without it.
+        // Wipe the first device first: it has the metadata, without which the others are not found.
         await ForgetAsync(lun.Metadata, lun.Data);
         foreach (var copy in read.Copies)
         {
@@ -61,7 +61,9 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
         return left;
     }
 
-    /// <summary>Whole sectors around each signature: a label, a header, a superblock; nothing finds the contents without them.</summary>
+    /// <summary>
+    /// Zeroes the sectors of every signature (label, header or superblock), so that the contents are not recognized again.
+    /// </summary>
     static async Task ForgetAsync(IPvArea area, IDataDevice data)
     {
         foreach (var signature in await DeviceProbe.ProbeAsync(area))

@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>All volumes of a domain at one moment, and how to say them to people.</summary>
+/// <summary>A point-in-time view of a domain's volumes, which joins the LVM metadata with their slots.</summary>
 sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray<VolumeInfo> Volumes)
 {
     static readonly ConditionalWeakTable<VolumeGroup, VolumeIndex> Indexes = [];
@@ -24,8 +24,8 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         return new DomainView(domain, group, VolumeCatalogue.Join(domain.Uuid, facts, slots.GetValueOrDefault));
     }
 
-    /// <summary>A view that is right for one volume, and reads only the slots that matter to it.</summary>
-    /// <param name="reference">Aliases are stored in the slots, so they need all of them, except on the SPM's host.</param>
+    /// <summary>Reads a partial view that is valid for one volume, from only the slots that it depends on.</summary>
+    /// <param name="reference">Resolving an alias requires reading all slots, except on the SPM's host.</param>
     public static async Task<DomainView> ReadAsync(PoolDomain domain, VolumeGroup group, string? reference)
     {
         if (Guid.TryParseExact(reference, "D", out var uuid) && group.Find($"{uuid}") is not null)
@@ -37,17 +37,17 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
             ? view : await ReadAsync(domain, group);
     }
 
-    /// <summary>A view that is right for these volumes and their chains.</summary>
+    /// <summary>Reads a partial view that is valid for these volumes and their chains.</summary>
     public static async Task<DomainView> AroundAsync(StorageDomain domain, VolumeGroup group, IReadOnlyList<Guid> volumes)
     {
         var index = Indexes.GetValue(group, static text => new VolumeIndex(text.LogicalVolumes.Select(Facts)));
         var view = await JoinAsync(domain, group, index.Around(volumes, withClones: false));
-        // A template is read-only whether it has children or not.
+        // Read the clones too, except for those of a template, which is read-only whether or not it has children.
         if (volumes.Select(view.Find).Any(volume => volume is not (null or { Slot.Role: VolumeRole.Shared }) && index.HasClones(volume)))
         {
             view = await JoinAsync(domain, group, index.Around(volumes, withClones: true));
         }
-        // The slot's word counts, and a damaged or half written one may name a parent that the tags do not.
+        // The slot's parent is authoritative, and after damage or an interrupted update it may differ from the tags. Read all slots then.
         return view.Parents.All(parent => view.Find(parent) is not null) ? view : await ReadAsync(domain, group);
     }
 
@@ -55,7 +55,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     public static VolumeFacts Facts(LogicalVolume lv) => new(lv.Name, lv.Tags, lv.SizeBytes);
 
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous, or names a special volume.</exception>
     public VolumeInfo Find(string reference) => VolumeReference.Resolve(reference, Volumes) switch
     {
         VolumeResolution.Found found => found.Volume,
@@ -68,8 +68,10 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     public VolumeInfo? Find(Guid volume) => volume == Guid.Empty ? null : ByUuid[volume].FirstOrDefault();
 
-    /// <returns>Why the image of a volume may not be opened. Null when it may, and for a volume that has none yet or any more, or that this host
-    /// does not see all of.</returns>
+    /// <returns>
+    /// Why the volume's image must not be opened. Null if it is safe, and also if the volume is unfinished, being deleted, or not fully
+    /// visible on this host.
+    /// </returns>
     /// <exception cref="IOException">The storage failed.</exception>
     public async ValueTask<string?> HeaderFaultAsync(VolumeInfo volume) =>
         volume.Tags.IsUsable && Group.Find(volume.Name) is { IsLinear: true, Segments.Length: > 0 } lv && Domain.Devices.Missing(Group, lv) is null
@@ -86,7 +88,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         Group.Find(volume.Name) is { IsLinear: true } lv && Domain.Devices.Missing(Group, lv) is null
             ? new VolumeImage(Domain.Devices.Table(Group, lv)) : null;
 
-    /// <param name="activeOn">Hosts that have it active, for people.</param>
+    /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>
         VolumeDescription.Describe(volume, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
 
@@ -94,11 +96,11 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     public static long MaximumBytes(VolumeInfo volume, long extentBytes) =>
         Math.Max(NominalBytes(volume, extentBytes), volume.Slot is { Format: VolumeFormat.Cow } ? volume.AllocatedBytes : 0);
 
-    /// <summary>R45: the most that writes can make it grow to.</summary>
+    /// <summary>R45: the largest size to which guest writes can extend the volume.</summary>
     public static long LimitBytes(VolumeInfo volume, long extentBytes) => volume.Slot is { Format: VolumeFormat.Cow }
         ? Math.Max(volume.AllocatedBytes, CowSizes.LimitBytes(NominalBytes(volume, extentBytes))) : NominalBytes(volume, extentBytes);
 
-    /// <summary>What its LV needs at most without fragmentation; its allocation if the slot is invalid.</summary>
+    /// <summary>The most that the volume needs without fragmentation; its allocation if the slot is invalid.</summary>
     public static long NominalBytes(VolumeInfo volume, long extentBytes) => volume.Slot switch
     {
         { Format: VolumeFormat.Cow } cow => CowSizes.MaximumBytes(cow.ContentBytes(), extentBytes),

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>All metadata of a domain lie on its first device; the others' areas are ignored, as oVirt has it.</summary>
+/// <summary>A domain's metadata is stored only on its first device. The metadata areas of the others are ignored, as in oVirt.</summary>
 static class FirstDevice
 {
     public static ValueTask<VolumeGroupRead> ReadGroupAsync(this ILun lun, MetadataVersion? notBelow = null) =>

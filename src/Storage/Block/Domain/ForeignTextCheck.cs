@@ -1,15 +1,15 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>R22: may a text that another program wrote be gone on with? Every acknowledged extent is still there, and every slot is still its volume's.</summary>
+/// <summary>R22: checks that metadata written by another program keeps every acknowledged extent and every volume's slot.</summary>
 static class ForeignTextCheck
 {
-    /// <returns>What is lost, for people; null when nothing is.</returns>
+    /// <returns>A description of what was lost; null if the metadata is acceptable.</returns>
     public static string? Lost(VolumeGroup acknowledged, VolumeGroup found) =>
         ForeignCheck.AcknowledgedSegmentsKept(acknowledged, found) ?? SlotsKept(acknowledged, found);
 
     /// <remarks>
-    /// R10: the activation maps know a volume by its slot alone. Under another number it looks unused while a guest writes it, and its
-    /// extents, or the slot it had, are given to somebody else.
+    /// R10: activation maps identify a volume only by its slot. With another slot number, a volume would appear unused while a guest writes
+    /// to it, and its extents or its former slot could be reallocated.
     /// </remarks>
     static string? SlotsKept(VolumeGroup acknowledged, VolumeGroup found)
     {

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>One shared LUN, opened once. Lanes keep a queue of guest data from delaying a lease or a commit.</summary>
+/// <summary>An open shared LUN. Separate I/O lanes keep queued guest I/O from delaying a lease renewal or a commit.</summary>
 public interface ILun : IControlDevice
 {
-    /// <summary>Of every device of the domain that this host uses; the first is the LUN's own.</summary>
+    /// <summary>The paths of all of the domain's devices that this host has open, starting with this LUN.</summary>
     IReadOnlyList<string> DevicePaths => [Path];
 
-    /// <summary>Contents of volumes.</summary>
+    /// <summary>The I/O lane for volume data.</summary>
     IDataDevice Data { get; }
 
-    /// <summary>The domain's other devices; contents of volumes may lie there.</summary>
+    /// <summary>The domain's additional devices, which store only volume data.</summary>
     IOtherDevices Others => NoOtherDevices.Instance;
 
-    /// <summary>Follows the devices that have grown.</summary>
+    /// <summary>Rereads the sizes of the devices, which may have been enlarged.</summary>
     Task RefreshSizeAsync() => Task.CompletedTask;
 }

@@ -2,26 +2,26 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>The physical volumes of a domain behind its first one: extents of volumes, never metadata, leases or records.</summary>
+/// <summary>A domain's physical volumes other than the first. They store volume data, but no metadata, leases or records.</summary>
 public interface IOtherDevices
 {
-    /// <summary>Those this host sees.</summary>
+    /// <summary>The devices that this host has found and opened.</summary>
     IReadOnlyCollection<LvmUuid> Seen { get; }
 
-    /// <summary>Contents of volumes on one of them; null while this host does not see it.</summary>
+    /// <summary>A device's I/O lane for volume data; null if the device is not visible on this host.</summary>
     IDataDevice? Data(LvmUuid pv);
 
-    /// <summary>The whole of one of them; null while this host does not see it.</summary>
+    /// <summary>Access to a whole device, for its label and metadata areas; null if it is not visible on this host.</summary>
     IPvArea? Metadata(LvmUuid pv);
 
-    /// <summary>Why it is not seen, for people; empty when nothing more is known.</summary>
+    /// <summary>Why a device is not visible; empty if no reason is known.</summary>
     string Problem(LvmUuid pv);
 
-    /// <summary>Opens what the group names and this host has not open yet, as far as it can be found.</summary>
+    /// <summary>Tries to find and open the group's devices that this host does not have open yet.</summary>
     ValueTask LookAsync(VolumeGroup group);
 
-    /// <summary>One of the devices this host was given, to be made one of the domain's.</summary>
-    /// <exception cref="Refusal">It cannot be used, or was not given.</exception>
+    /// <summary>Opens a device that is to be added to the domain.</summary>
+    /// <exception cref="Refusal">The device cannot be used, or is not among this host's configured paths.</exception>
     ILun Open(string path);
 
     /// <summary>The path under which other hosts are most likely to find a device.</summary>
@@ -30,11 +30,11 @@ public interface IOtherDevices
     /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
     bool IsSame(string typed, string path) => typed == path;
 
-    /// <summary>From here on it is one of the domain's devices, unless that is open already.</summary>
-    /// <exception cref="Refusal">R7: writes of a former life of this host have not returned from it.</exception>
+    /// <summary>Registers an open device as this physical volume, unless that is already open.</summary>
+    /// <exception cref="Refusal">R7: a previous process on this host may still have writes in flight on the device.</exception>
     void Join(LvmUuid pv, ILun device);
 
-    /// <summary>Closes what <see cref="Open"/> gave, unless it has become one of the domain's devices.</summary>
+    /// <summary>Closes a device that <see cref="Open"/> returned, unless it has joined the domain.</summary>
     void Release(ILun device);
 
     /// <summary>Opens the device with this label for the caller alone, whether it is one of the domain's or not.</summary>
@@ -46,7 +46,7 @@ public interface IOtherDevices
     }
 }
 
-/// <summary>A LUN that is opened alone.</summary>
+/// <summary>The empty set of additional devices, for a LUN that is opened by itself.</summary>
 sealed class NoOtherDevices : IOtherDevices
 {
     public static NoOtherDevices Instance { get; } = new();

@@ -4,17 +4,17 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>A domain's first LUN, and beside it the other devices as far as this host sees them.</summary>
+/// <summary>A domain's first LUN, together with the additional devices that are visible on this host.</summary>
 /// <remarks>
-/// Only contents of volumes lie on the others, but everything that waits for writes waits for theirs, too (R8), and R7's lock is held on each of
-/// them: a device whose older writes have not returned is not one that this host sees.
+/// The additional devices store only volume data, but waits for writes cover them too (R8), and the lock of R7 is taken on each. A device
+/// with a previous process's writes in flight is treated as not visible.
 /// </remarks>
 sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun, IOtherDevices
 {
-    /// <summary>Looking opens every device this host was given.</summary>
+    /// <summary>The minimum interval between scans for a missing device. A scan opens every configured device.</summary>
     static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>A device that does not answer while it is looked for must not keep the domain from being read.</summary>
+    /// <summary>How long a caller waits for a scan. An unresponsive device must not block reading the domain.</summary>
     static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(2);
 
     readonly Lock guard = new();
@@ -207,7 +207,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
             {
                 return;
             }
-            // R22: what another program has removed may still be in use here.
+            // R22: ignore removals in a foreign text, because this host may still be using the device.
             foreach (var pv in group.HasTripwire ? newest?.PhysicalVolumes ?? [] : [])
             {
                 if (!group.PhysicalVolumes.Any(kept => kept.Uuid == pv.Uuid))
@@ -224,7 +224,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
 
     async Task LookForAllAsync(PhysicalVolume[] wanted, VolumeGroup group)
     {
-        // Whoever asked holds the lock.
+        // Yield, because the caller holds the lock.
         await Task.Yield();
         foreach (var pv in wanted)
         {
@@ -236,7 +236,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
         }
     }
 
-    /// <returns>Why it is not one of ours now; null when it is.</returns>
+    /// <returns>Why the device cannot be used; null on success.</returns>
     async Task<string?> LookForAsync(PhysicalVolume pv, VolumeGroup group)
     {
         ILun? device = null;

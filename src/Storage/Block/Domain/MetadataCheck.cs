@@ -2,10 +2,12 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>What <c>vgck</c> and <c>pvck</c> look at, natively: labels, headers, checksums, every copy's text, what the group says of itself and its devices.</summary>
+/// <summary>
+/// A native equivalent of <c>vgck</c> and <c>pvck</c>: checks labels, headers, checksums, each copy's text, and the group's consistency.
+/// </summary>
 static class MetadataCheck
 {
-    /// <param name="pvs">All devices of one group; a storage domain or any other.</param>
+    /// <param name="pvs">All devices of one volume group, which need not be a storage domain.</param>
     public static async Task<CheckReport> RunAsync(IReadOnlyList<IPvArea> pvs)
     {
         var read = await MetadataReader.ReadAsync(pvs);
@@ -16,7 +18,7 @@ static class MetadataCheck
                 ? new(true, pvs[i].Name, $"physical volume {label.PvUuid}, {label.DeviceSizeBytes} bytes, {label.MetadataAreas.Length} metadata areas")
                 : new(false, pvs[i].Name, "it has no valid label"));
         }
-        // Where nobody can tell which copy is right, they are still compared with each other.
+        // If no copy can be selected as current, still compare them with each other.
         var reference = read.Group ?? read.Copies.Select(Parsed).FirstOrDefault(group => group is not null);
         foreach (var copy in read.Copies)
         {

@@ -2,8 +2,8 @@ using RecordError = OvirtSpm.Formats.RecordError;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>A domain that we may lead and serve: version 5, with the volume <c>spm</c> in it.</summary>
-/// <remarks>R23: special volumes never move while anybody uses them; <see cref="StorageDomain.MovedSince"/> notices when they did.</remarks>
+/// <summary>A block domain that ovirt-spm can manage and serve: version 5, with the <c>spm</c> volume.</summary>
+/// <remarks>R23: special volumes must not move while they are in use. <see cref="StorageDomain.MovedSince"/> detects a move.</remarks>
 sealed class PoolDomain : StorageDomain, IControlArea
 {
     volatile VolumeGroupRead? lastRead;
@@ -19,17 +19,17 @@ sealed class PoolDomain : StorageDomain, IControlArea
     Task IControlArea.AdoptActivationsAsync(Membership membership) =>
         new ActivationMaps(this, membership.Identity.HostId, membership.Identity.MapOwner).AdoptAsync(membership.Generation);
 
-    /// <summary>Opened from a kept text, because no copy on the LUN can be read.</summary>
+    /// <summary>The domain was opened from a saved text, because no metadata copy on the LUN is readable.</summary>
     public bool IsMetadataLost { get; private init; }
 
     public ILeaseArea Spm { get; }
 
     public override VolumeGroup Latest => lastRead?.Group ?? Group;
 
-    /// <summary>The pool's identity, and where records and maps lie in the volume <c>spm</c>.</summary>
+    /// <summary>The pool's identity, and the layout of the records and maps in the <c>spm</c> volume.</summary>
     public Superblock Superblock { get; private set; } = null!;
 
-    /// <summary>Why the first superblock is not believed while the second one serves; None when all is well.</summary>
+    /// <summary>Why the primary superblock was rejected in favor of its backup; None if it is valid.</summary>
     public RecordError SuperblockError { get; private set; }
 
     public SpmLayout Layout => Superblock.Layout;
@@ -67,7 +67,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
         var read = await Lun.ReadGroupAsync(Seen.Newest);
         if (read.Group is null && IsMetadataLost)
         {
-            // Whoever brings the metadata back: without them nobody else can come either, with other timeouts or the same.
+            // This is a restore. Without metadata no other host can join, so there are no timeouts to agree on.
             return null;
         }
         return read.Group is not { } group ? throw Refusal.Unavailable(
@@ -83,12 +83,12 @@ sealed class PoolDomain : StorageDomain, IControlArea
 
     long PlaceOf(int hostId) => IdsOffset + ((long)(hostId - 1) * SectorSize);
 
-    /// <exception cref="Refusal">No domain of ours is there, or what is there cannot be believed.</exception>
+    /// <exception cref="Refusal">The LUN has no ovirt-spm domain, or the domain is damaged.</exception>
     public static async Task<PoolDomain> OpenAsync(ILun lun) => await OpenAsync(lun, await FirstGroupAsync(lun));
 
-    /// <param name="group">What is on the LUN; where that cannot be read any more, what was.</param>
-    /// <param name="isLost">No copy of it can be read: nobody can open the domain but whoever kept its text.</param>
-    /// <exception cref="Refusal">It is no domain of ours, or what is there cannot be believed.</exception>
+    /// <param name="group">The metadata from the LUN, or a saved text if that is unreadable.</param>
+    /// <param name="isLost">No copy on the LUN is readable, so only a caller with a saved text can open the domain.</param>
+    /// <exception cref="Refusal">The group is not an ovirt-spm domain, or the domain is damaged.</exception>
     public static async Task<PoolDomain> OpenAsync(ILun lun, VolumeGroup group, bool isLost = false)
     {
         var (description, tags) = Described(lun, group);
@@ -116,8 +116,10 @@ sealed class PoolDomain : StorageDomain, IControlArea
     /// <summary>All volumes without a read, while this host is SPM and therefore the only writer of slots; otherwise null.</summary>
     public Func<DomainView?> SpmView { get; set; } = () => null;
 
-    /// <summary>What is on the LUN now. While the headers say what they said at the last call, no text is read again.</summary>
-    /// <remarks>A header names its text by place, length and checksum, and each commit writes both.</remarks>
+    /// <summary>Reads the current metadata. If the headers have not changed since the last call, the cached text is returned.</summary>
+    /// <remarks>
+    /// That is safe because a header records its text's offset, length and checksum, and every commit writes both headers.
+    /// </remarks>
     public async ValueTask<VolumeGroupRead> ReadMetadataAsync()
     {
         if (lastRead is { Group: { } known } last && known.Version >= Seen.Newest && !await MetadataReader.PollAsync([Lun.Metadata], last))
@@ -133,9 +135,9 @@ sealed class PoolDomain : StorageDomain, IControlArea
         return lastRead = read;
     }
 
-    /// <summary>R23: do the special volumes lie where this process writes them? One caller at a time.</summary>
-    /// <remarks>Whoever moves them is another program, whose text has no epoch: it is none to go by (R5), but it says where they are.</remarks>
-    /// <returns>What moved, for people; null when all is as it was.</returns>
+    /// <summary>R23: checks whether a special volume has moved since the domain was opened. Not thread-safe.</summary>
+    /// <remarks>Only another program moves them, and its text has no epoch. The read therefore omits the version check of R5.</remarks>
+    /// <returns>A description of what moved; null if nothing has, or if the metadata is unchanged since the last call.</returns>
     public async Task<string?> LookForMoveAsync()
     {
         if (lastLook is { } last && !await MetadataReader.PollAsync([Lun.Metadata], last))
@@ -146,7 +148,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
         return read.Group is { } group && group.Uuid == Group.Uuid ? MovedSince(group) : null;
     }
 
-    /// <summary>Devices that the newest text known here names, and that were not found before.</summary>
+    /// <summary>Searches for the devices in the latest known metadata that have not been found yet.</summary>
     public ValueTask LookForDevicesAsync() => Lun.Others.LookAsync(Latest);
 
     public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self)

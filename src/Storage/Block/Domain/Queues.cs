@@ -5,8 +5,13 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <summary>Queues between loops.</summary>
 static class Queues
 {
-    /// <summary>One reader. Continuations run where the item was written, so that nothing leaves a simulated scheduler.</summary>
-    /// <remarks>In production a request may run the first step of the worker on its own thread, which saves a hop. A profile that shows harm would be a reason to change that.</remarks>
+    /// <summary>
+    /// Creates a single-reader queue. Continuations run inline on the writer's thread, so they stay on the simulation's scheduler.
+    /// </summary>
+    /// <remarks>
+    /// In production, a request's thread may thus run the worker's first step, which saves a thread switch. Reconsider this if profiling
+    /// shows harm.
+    /// </remarks>
     public static Channel<T> Create<T>() =>
         Channel.CreateUnbounded<T>(new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = true });
 }

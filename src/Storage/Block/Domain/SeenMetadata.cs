@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>What this process knows of the metadata, whoever wrote it: for judging what is on the disk later.</summary>
+/// <summary>Remembers the newest metadata that this process has seen, in order to validate what it later reads from the disk.</summary>
 sealed class SeenMetadata(VolumeGroup first)
 {
     readonly Lock gate = new();
@@ -8,7 +8,7 @@ sealed class SeenMetadata(VolumeGroup first)
     VolumeGroup? ours = first.HasTripwire ? first : null;
     ulong wholeEpoch;
 
-    /// <summary>R5: nothing older is believed any more.</summary>
+    /// <summary>R5: metadata older than this version is rejected.</summary>
     public MetadataVersion Newest
     {
         get
@@ -20,8 +20,8 @@ sealed class SeenMetadata(VolumeGroup first)
         }
     }
 
-    /// <summary>R22: the newest text of ours, for a takeover that finds a foreign one.</summary>
-    /// <remarks>Kept in memory: a node that is started again has forgotten it, which is how a person accepts a loss. The journal could remember it.</remarks>
+    /// <summary>R22: the newest text written by ovirt-spm, against which a takeover validates a foreign text.</summary>
+    /// <remarks>It is kept only in memory, not in the journal, so an operator can accept a loss by restarting the nodes.</remarks>
     public KnownGroup? Known
     {
         get
@@ -42,7 +42,7 @@ sealed class SeenMetadata(VolumeGroup first)
         }
     }
 
-    /// <summary>This process is SPM with this text's epoch: it will see every commit of it.</summary>
+    /// <summary>Records that this process is the SPM of this text's epoch, and so sees every commit in it.</summary>
     public void Leads(VolumeGroup group)
     {
         Saw(group);
@@ -52,7 +52,7 @@ sealed class SeenMetadata(VolumeGroup first)
         }
     }
 
-    /// <summary>A commit ended unknown: what it removed may be gone rightfully.</summary>
+    /// <summary>Records that a commit's outcome is unknown, so volumes that it deleted may legitimately be missing.</summary>
     public void Doubt()
     {
         lock (gate)

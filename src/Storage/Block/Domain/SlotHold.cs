@@ -2,8 +2,8 @@ namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>This host's activation-map entry for a slot while the SPM itself writes into the volume's extents.</summary>
 /// <remarks>
-/// R13: a successor must not give the extents away while a write of ours may still be on its way. Whoever disposes of this has
-/// awaited every write, so the entry has done its work whatever became of the volume.
+/// R13: a successor must not reallocate the extents while one of this SPM's writes may be in flight. Dispose the hold only after all writes
+/// have completed; that clears the entry whether or not the operation succeeded.
 /// </remarks>
 sealed class SlotHold : IAsyncDisposable
 {
@@ -14,8 +14,8 @@ sealed class SlotHold : IAsyncDisposable
 
     public int Slot { get; }
 
-    /// <summary>Durable on return.</summary>
-    /// <returns>Null while this host has the slot in another use.</returns>
+    /// <summary>Holds the slot and writes its "working" entry, which is durable on return.</summary>
+    /// <returns>Null if this process already holds the slot for another use.</returns>
     public static async Task<SlotHold?> TryTakeAsync(ActivationMaps maps, int slot, Func<ulong> generation)
     {
         if (!maps.TryHold(slot))
@@ -30,7 +30,7 @@ sealed class SlotHold : IAsyncDisposable
         }
         catch
         {
-            // The write may have arrived although it failed.
+            // The write may have landed even though it reported an error.
             await hold.DisposeAsync();
             throw;
         }

@@ -3,7 +3,7 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>The volume slots in the <c>metadata</c> volume: read all, read one, write one.</summary>
+/// <summary>Reads and writes the volume slots in the <c>metadata</c> volume.</summary>
 sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
 {
     const int SlotsPerRead = 128;
@@ -17,7 +17,7 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
         return SlotReading.Read(slot, bytes, domain, layout.Version);
     }
 
-    /// <summary>Reads the slots named, neighbours together: a domain of 1,947 volumes costs 16 reads.</summary>
+    /// <summary>Reads the given slots, batching adjacent ones: a domain with 1,947 volumes takes 16 reads.</summary>
     public async Task<IReadOnlyDictionary<int, SlotReading>> ReadAsync(IEnumerable<int> slots)
     {
         var found = new Dictionary<int, SlotReading>();
@@ -31,7 +31,7 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
             {
                 found[slot] = SlotReading.Read(slot, buffer.AsSpan((slot - first) * layout.StrideBytes, layout.StrideBytes), domain, layout.Version);
             }
-            // Not after a failure: whoever gave up on a read does not know whether the device is done with the memory.
+            // Deliberately not returned after a failure: an abandoned read may still be filling the buffer.
             ArrayPool<byte>.Shared.Return(buffer);
         }
         return found;
@@ -39,9 +39,8 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
 
     /// <summary>Writes the text and the record that confirms it; durable on return.</summary>
     /// <remarks>
-    /// The record goes first and carries the checksums of both texts: a crash between the two writes leaves the old text
-    /// with a record that knows it ("announced, did not happen"), never a text that nothing vouches for.
-    /// With sectors of 4096 bytes both lie in one sector and one write does it.
+    /// The record is written first, and has the checksums of both the old and the new text. A crash between the two writes therefore leaves
+    /// the old text, which the record still validates. With 4096-byte sectors, both are in one sector and are written atomically.
     /// </remarks>
     public async Task WriteAsync(int slot, Guid volume, VolumeSlot text)
     {

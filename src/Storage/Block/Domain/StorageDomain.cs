@@ -3,10 +3,13 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>A storage domain found on a LUN: who it is, and where its special volumes lie. Anybody's, oVirt's too; enough to read it.</summary>
+/// <summary>
+/// A storage domain on a LUN, with its identity and the locations of its special volumes. This suffices to read any domain, including an
+/// unadopted one of oVirt.
+/// </summary>
 /// <remarks>
-/// Special volumes are reached at their mapped offsets on the physical volume with direct I/O; no device-mapper is needed to
-/// hold a lease or to commit. What may also be led and served is a <see cref="PoolDomain"/>.
+/// Special volumes are accessed with direct I/O at their offsets on the physical volume, so holding a lease or committing needs no
+/// device-mapper. A domain that can also be managed and served is a <see cref="PoolDomain"/>.
 /// </remarks>
 class StorageDomain : IHostIds, IExtentSpace
 {
@@ -28,13 +31,13 @@ class StorageDomain : IHostIds, IExtentSpace
 
     public string Path => Lun.Path;
 
-    /// <summary>As it was when the domain was opened.</summary>
+    /// <summary>The metadata as it was when the domain was opened.</summary>
     public VolumeGroup Group { get; }
 
-    /// <summary>Which of its devices this host sees, and where volumes lie on them.</summary>
+    /// <summary>Resolves extents to the devices that are visible on this host.</summary>
     public DomainDevices Devices { get; }
 
-    /// <summary>The newest group that was read.</summary>
+    /// <summary>The most recently read metadata.</summary>
     public virtual VolumeGroup Latest => Group;
 
     public DomainMetadata Description { get; }
@@ -51,7 +54,7 @@ class StorageDomain : IHostIds, IExtentSpace
 
     public ILeaseArea Leases { get; }
 
-    /// <summary>Leases that users name, and the index that finds them.</summary>
+    /// <summary>The named leases and their index.</summary>
     public ILeaseArea ExternalLeases { get; }
 
     public ILeaseArea Slots { get; }
@@ -71,15 +74,17 @@ class StorageDomain : IHostIds, IExtentSpace
 
     protected static LeaseTiming TimingOf(PoolTags tags) => new(TimeSpan.FromSeconds(tags.IoTimeoutSeconds), TimeSpan.FromSeconds(tags.WatchdogTimeoutSeconds));
 
-    /// <summary>To look at it: a <see cref="PoolDomain"/> when it carries the volume <c>spm</c>.</summary>
-    /// <exception cref="Refusal">No domain is there, or what is there cannot be believed.</exception>
+    /// <summary>
+    /// Opens any domain for inspection. The result is a <see cref="PoolDomain"/> if the domain has the <c>spm</c> volume.
+    /// </summary>
+    /// <exception cref="Refusal">The LUN has no domain, or the domain is damaged.</exception>
     public static async Task<StorageDomain> OpenAnyAsync(ILun lun)
     {
         var group = await FirstGroupAsync(lun);
         return group.Find(SpecialVolumes.Spm.Name) is null ? await OfOvirtAsync(lun, group) : await PoolDomain.OpenAsync(lun, group);
     }
 
-    /// <summary>R23: null while every special volume lies where it lay when the domain was opened.</summary>
+    /// <summary>R23: describes a special volume that has moved since the domain was opened; null if none has.</summary>
     public string? MovedSince(VolumeGroup now)
     {
         foreach (var (name, place) in places)
@@ -122,7 +127,7 @@ class StorageDomain : IHostIds, IExtentSpace
             $"If it held a domain, 'spm domain repair --domain {lun.Path}' shows what can be recovered.");
     }
 
-    /// <exception cref="Refusal">It is no domain, or its tags cannot be believed.</exception>
+    /// <exception cref="Refusal">The group is not a usable storage domain, or its tags are invalid.</exception>
     protected static (DomainMetadata Description, PoolTags Tags) Described(ILun lun, VolumeGroup group)
     {
         var state = PoolTags.StateOf(group.Tags);
@@ -187,7 +192,7 @@ class StorageDomain : IHostIds, IExtentSpace
         return places;
     }
 
-    /// <summary>One that grew, there or with extents from elsewhere behind it, has not moved.</summary>
+    /// <summary>A volume that was only extended, contiguously or not, has not moved.</summary>
     static bool LiesAt(VolumeGroup group, string name, (long Offset, long Length) place) =>
         group.Find(name) is { IsLinear: true, Segments: [var first, ..] } && first.Areas[0].PvIndex == 0
         && OffsetOf(group, first) == place.Offset && first.ExtentCount * group.ExtentSizeBytes >= place.Length;

@@ -7,7 +7,7 @@ sealed class AliasLookup(PoolDomain domain, Func<LeaderRoute> leader, MemberClie
 {
     public static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Their slots take one read.</summary>
+    /// <summary>Up to this many volumes, reading all slots is cheap (about one read), so the SPM is not asked.</summary>
     const int FewVolumes = 128;
 
     /// <returns>The volume's UUID; otherwise the reference itself, for a look-up on the storage.</returns>

@@ -4,7 +4,7 @@ using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>R38: asks the SPM to fence a host whose activations are in the way.</summary>
+/// <summary>R38: asks the SPM to fence a host whose activations block a request.</summary>
 /// <param name="ask">Sends a request to the SPM at a URL.</param>
 sealed class FenceRequests(
     PoolDomain domain, Membership membership, Func<LeaderRoute> leader, Func<string, FenceHostRequest, Task> ask, TimeProvider clock,

@@ -9,13 +9,13 @@ using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>Chooses the way of guests' reads and writes to a LUN: maps of the kernel, or NBD by rings or by threads.</summary>
+/// <summary>Selects the data path for guest I/O on a LUN: device-mapper, or NBD with io_uring or with threads.</summary>
 sealed class GuestPath
 {
     readonly string? noMaps, noRings;
     readonly ILogger log;
 
-    /// <exception cref="Refusal"><c>dm</c> is asked for and cannot be had.</exception>
+    /// <exception cref="Refusal"><c>--activation dm</c> was requested, but device-mapper is not available.</exception>
     public GuestPath(NodeOptions options, Guid domain, bool isBlockDevice, ILogger log)
     {
         this.log = log;
@@ -43,7 +43,9 @@ sealed class GuestPath
         Maps ??= DeviceMapper.TryOpen() is { } mapper ? new VolumeMaps(mapper, mapsNew: false, ThisHost.BootClock) : null;
     }
 
-    /// <summary>Looked at also where nothing is mapped: a former life of this node may have mapped what its guests still have open.</summary>
+    /// <summary>
+    /// Set whenever device-mapper is usable, even with NBD: guests may still have the maps of a previous node process open.
+    /// </summary>
     public VolumeMaps? Maps { get; }
 
     /// <inheritdoc cref="Activation.VolumeExporter.PrefersSockets"/>

@@ -3,7 +3,9 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>Tells the history of extends that the SPM refuses. A guest asks again every few seconds: each reason counts once in a while.</summary>
+/// <summary>
+/// Records refused extends in the event log. Guests retry every few seconds, so each volume and reason is logged once per 10 minutes.
+/// </summary>
 sealed class RefusedExtends(TimeProvider clock, IPoolHistory history)
 {
     static readonly TimeSpan Again = TimeSpan.FromMinutes(10);
@@ -14,7 +16,7 @@ sealed class RefusedExtends(TimeProvider clock, IPoolHistory history)
 
     public void Note(ExtendVolumeRequest asked, Refusal why)
     {
-        // What nobody could have been given, and what another SPM gives: no guest lacks space for it.
+        // Skip invalid requests and those that another SPM will serve, which do not mean a lack of space, and recent duplicates.
         if (why.Code is RefusalCode.Invalid or RefusalCode.NotFound or RefusalCode.NotLeader
             || told.TryGetValue((asked.Volume, why.Code), out var at) && clock.GetElapsedTime(at) < Again)
         {

@@ -5,10 +5,12 @@ using OvirtSpm.Storage.Block.Activation;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>Whether a volume whose guest met an I/O error may be used again: is it still this host's, and do its devices answer?</summary>
+/// <summary>
+/// Checks whether a guest that hit an I/O error may use its volume again: this host must still be its writer, and its devices must respond.
+/// </summary>
 /// <remarks>
-/// The guest sends again what failed the moment it goes on. While it stood this host may have been confirmed dead, and the extents given to
-/// another volume, or the volume to another host (R11): what the LUN says now counts, not what this process remembers.
+/// The guest retries its failed requests as soon as it resumes. While it was paused, this host may have been confirmed dead, and the
+/// extents reallocated or the volume activated elsewhere (R11). The probe therefore reads the activation map from the LUN.
 /// </remarks>
 sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps maps, ActiveVolumes active) : IStorageProbe
 {
@@ -16,8 +18,8 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
 
     public async ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop)
     {
-        // A read that does not return must not be followed by another every few seconds. What it finds in the end is of then, and whoever asked may
-        // have gone long before: it is waited for and not believed (R11, R12).
+        // Run one probe per volume at a time, so that hung reads do not pile up. A later caller waits for the earlier probe but runs its
+        // own, because that result may be stale (R11, R12).
         var turn = turns.GetOrAdd(volume.Volume, _ => new SemaphoreSlim(1));
         await turn.WaitAsync(stop);
         return await LookAsync(volume, turn).WaitAsync(stop);
@@ -43,13 +45,13 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
         }
         try
         {
-            // Of each device one sector of the volume's own: another path or another array may be down than the one the leases are on.
+            // Read a sector of the volume on each of its devices, because the failed path or array may not be the one with the leases.
             foreach (var segment in there.Export.Table.Segments.DistinctBy(segment => segment.Device))
             {
                 await segment.Device.ReadAsync(segment.DeviceOffsetBytes, new byte[segment.Device.SectorSize]);
             }
             var own = await maps.ReadOwnAsync();
-            // R11: strictly, a map that cannot be believed does not say that it is ours.
+            // R11: require a valid read-write entry. An unreadable map does not prove that this host may write.
             if (own.UseOf(there.Slot) != SlotUse.ReadWrite || !own.IsOwn(there.Slot, membership.Identity.MapOwner)
                 || await maps.IsFencedAsync())
             {
@@ -60,7 +62,8 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
         {
             return new StorageVerdict.Broken(failed.Message);
         }
-        // Read last, since the storage may have kept us waiting. R12: without a host id what runs goes on, and nothing begins anew.
+        // R12: without a host id, running guests continue but paused ones are not resumed. Check this last, as the reads may have been
+        // slow.
         if (!membership.IsValid)
         {
             return new StorageVerdict.Broken("this node does not currently hold its host id, so it is not resumed");

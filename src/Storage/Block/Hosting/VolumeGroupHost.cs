@@ -10,17 +10,19 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>A pool on a volume group as one host uses it: served over NBD or mapped, marked in the activation map, grown by the SPM.</summary>
+/// <summary>
+/// One host's side of a block pool: activates volumes, serves them over NBD or device-mapper, and has the SPM extend them.
+/// </summary>
 sealed class VolumeGroupHost(
     PoolDomain domain, Membership membership, ActivationMaps maps, VolumeActivator activator, GuestService guests, VolumeGrowth growth, IVolumeImager imager,
     TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
 {
     readonly VolumeGroupTakeover takeover = new(domain, clock, membership.Identity.Name, counters, membership.Terms);
 
-    /// <summary>What people and programs activate: a volume with everything below it.</summary>
+    /// <summary>Activates whole disks (a volume and its backing chain) for clients.</summary>
     public ChainActivator Chains { get; } = new(domain, activator, clock) { GuestsWith = guests.NamesWith };
 
-    /// <summary>Null where nobody looks after the paths to the storage.</summary>
+    /// <summary>The multipath monitor; null if paths are not monitored.</summary>
     public PathWatch? Paths { get; init; }
 
     public MetadataWatch? Metadata { get; init; }
@@ -33,7 +35,7 @@ sealed class VolumeGroupHost(
     /// <inheritdoc cref="AliasLookup.ResolveAsync"/>
     public Func<string, Task<string>> Resolve { get; init; } = Task.FromResult;
 
-    /// <summary>Asks the node at an address; null where there is no network.</summary>
+    /// <summary>Requests the device view of the node at a URL; null if there is no network.</summary>
     public Func<string, DeviceViewRequest, Task<DeviceViewReply>>? AskHost { get; init; }
 
     public IReadOnlyList<MultipathReply>? Multipaths => Paths?.Current.Select(device => device.Describe()).ToList();
@@ -95,14 +97,14 @@ sealed class VolumeGroupHost(
 
     public async Task TendAsync(ulong generation)
     {
-        // A device is seen again: what lies there is served again before what is left is cleared.
+        // Restore the volumes of a device that has reappeared before stale entries are cleared below.
         await domain.LookForDevicesAsync();
         if (await activator.Restorer.RestoreLaterAsync())
         {
             await Chains.RestoredAsync();
         }
         await Chains.EndDeactivationsAsync();
-        // An entry that could not be cleared when its use ended would keep its volume from being removed for as long as this node runs.
+        // An entry whose clearing failed would otherwise block the deletion of its volume for as long as this node runs.
         await maps.ClearLeftBehindAsync(generation);
     }
 
@@ -131,7 +133,7 @@ sealed class VolumeGroupHost(
 
     public async Task<bool> IsActiveHereAsync(string reference) => await ActiveHereAsync(reference) is not null;
 
-    /// <summary>The answer goes into the live table, too (R12).</summary>
+    /// <summary>Extends a volume that is active on this host, and loads the new segments into its live table (R12).</summary>
     public async Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes)
     {
         var active = await ActiveHereAsync(reference) ?? throw Refusal.Conflict(
@@ -150,7 +152,9 @@ sealed class VolumeGroupHost(
         return Guid.TryParseExact(volume.Volume, "D", out var uuid) ? volume with { Growth = guests.GrowthOf(uuid) } : volume;
     }
 
-    /// <summary>Otherwise whoever asks the wrong node would take the volume for deactivated.</summary>
+    /// <summary>
+    /// Refuses a volume that is active only on other hosts. A success from the wrong node would suggest that it was deactivated.
+    /// </summary>
     async Task RefuseElsewhereAsync(VolumeInfo volume, int slot)
     {
         var users = (await ActivationMaps.ReadAllAsync(domain)).UsersOf(slot).Where(user => user.Use is SlotUse.ReadWrite or SlotUse.ReadOnly).ToList();

@@ -6,7 +6,7 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>LVs below a running guest.</summary>
+/// <summary>Gives live operations and attachments access to the logical volumes of this host's guests.</summary>
 sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, ChainActivator chains) : ILiveVolumes
 {
     public bool IsRestored => activator.Restorer.HasRestored;

@@ -17,10 +17,10 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>Wires what a node on a volume group has: volumes served or mapped, and grown by the SPM.</summary>
+/// <summary>Wires the block-specific parts of a node: data path, activation, extend requests, guest monitoring and fencing.</summary>
 static class VolumeGroupParts
 {
-    /// <summary>An agent is run four times.</summary>
+    /// <summary>One fence request runs the agent up to four times.</summary>
     static readonly TimeSpan FenceLimit = 4 * FenceAgents.Limit;
 
     static readonly TimeSpan ViewLimit = TimeSpan.FromSeconds(15);
@@ -124,7 +124,7 @@ static class VolumeGroupParts
         };
     }
 
-    /// <returns>Null where nothing waits that this process does not serve itself.</returns>
+    /// <returns>Null if this node holds no writes in the kernel, and so needs no guard.</returns>
     static HoldGuard? GuardHolds(NodeOptions options, PoolDomain domain, VolumeActivator activator, Microsoft.Extensions.Logging.ILogger log) =>
         activator.Exporter.Mapped is { MapsNew: true } mapped && (mapped.HoldsNew || mapped.HasHolds(domain.Group.Uuid))
         ? HoldGuard.Start(

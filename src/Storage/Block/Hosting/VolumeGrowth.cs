@@ -6,41 +6,43 @@ using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
-/// <summary>Gets space for a volume of this host: asks the SPM, loads the answer's segments.</summary>
-/// <remarks>Thresholds (before the end) and held writes (behind it) come here; both name absolute sizes, so neither gets in the other's way.</remarks>
+/// <summary>Extends a volume that is active on this host: sends the request to the SPM, and loads the segments of the reply.</summary>
+/// <remarks>
+/// Both write thresholds and held writes request extends here. The sizes are absolute, so concurrent requests do not interfere.
+/// </remarks>
 sealed class VolumeGrowth(
     PoolDomain domain, Membership membership, ActiveVolumes volumes, IClusterTransport transport, Func<LeaderRoute> leader,
     GrowthPolicy policy) : IExtendRequests
 {
     readonly SegmentLoader segments = new(domain, volumes);
 
-    /// <summary>R24: numbers this host's requests; null for none.</summary>
+    /// <summary>R24: generates this host's request ids; null to send requests without ids.</summary>
     public RequestIds? Ids { get; init; }
 
-    /// <summary>What was refused last, and not granted since; null where nobody asks.</summary>
+    /// <summary>Tracks each volume's latest refusal until an extend succeeds; optional.</summary>
     public GrowthRefusals? Refusals { get; init; }
 
-    /// <summary>Told of each answer that was not believed.</summary>
+    /// <summary>Called for each reply that fails the check against the metadata (R12).</summary>
     public Action? OnObjection { get; init; }
 
-    /// <summary>As the SPM's last reply gave it.</summary>
+    /// <summary><see cref="ExtendVolumeReply.SpareBytes"/> of the latest reply; 0 after a refusal for lack of space.</summary>
     public long SpareBytes { get; private set; }
 
-    /// <exception cref="Refusal">It did not grow.</exception>
+    /// <exception cref="Refusal">The volume was not extended, or the new segments were not loaded.</exception>
     public async Task<ExtendVolumeReply> GrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson = false)
     {
         var (reply, refusal) = await TryGrowAsync(volume, absoluteBytes, stop, byPerson);
         return reply ?? throw refusal!;
     }
 
-    /// <returns>The answer that was loaded, or why none was.</returns>
+    /// <returns>The reply that was loaded, or the refusal.</returns>
     async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryGrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson = false)
     {
         var asked = Refusals?.Now;
         var answer = await TryOnceAsync(volume, absoluteBytes, stop, byPerson);
         try
         {
-            // A device that was added since is one this host has not said it sees.
+            // The SPM allocates only on the devices that the request lists, so retry if a new device has been added.
             if (answer.Refusal?.Code == RefusalCode.NoSpace && await segments.LookForDevicesAsync())
             {
                 answer = await TryOnceAsync(volume, absoluteBytes, stop, byPerson);
@@ -58,7 +60,7 @@ sealed class VolumeGrowth(
         return answer;
     }
 
-    /// <remarks>Without an SPM every guest is refused several times a second: no exception for each of its callers.</remarks>
+    /// <remarks>Returns refusals instead of throwing them, because without an SPM every guest is refused several times a second.</remarks>
     async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryOnceAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson)
     {
         var route = leader();
@@ -80,7 +82,7 @@ sealed class VolumeGrowth(
                 LeaderRoute.There there => await AskUnlessReplacedAsync(there, request, stop),
                 _ => throw new InvalidOperationException("a closed set of routes"),
             };
-            // An SPM of this process has the metadata that its answer comes from.
+            // A reply from the SPM in this process comes from the current metadata, and needs no check.
             var objection = route is LeaderRoute.There ? await ObjectionAsync(volume, reply) : null;
             return (objection ?? await LoadAsync(volume, absoluteBytes, reply)) is { } refusal ? (null, refusal) : (reply, null);
         }
@@ -97,7 +99,9 @@ sealed class VolumeGrowth(
         }
     }
 
-    /// <summary>A dead host never answers, and the caller must be free to ask its successor.</summary>
+    /// <summary>
+    /// Abandons the request when the SPM changes: a dead host never replies, and the caller must be able to ask its successor.
+    /// </summary>
     async Task<ExtendVolumeReply> AskUnlessReplacedAsync(LeaderRoute.There spm, ExtendVolumeRequest request, CancellationToken stop)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -110,7 +114,7 @@ sealed class VolumeGrowth(
         return await asking;
     }
 
-    /// <summary>R12.</summary>
+    /// <summary>R12: checks that the reply contains no extents of another volume.</summary>
     async ValueTask<Refusal?> ObjectionAsync(Guid volume, ExtendVolumeReply reply)
     {
         try
@@ -128,12 +132,12 @@ sealed class VolumeGrowth(
         }
     }
 
-    /// <returns>Why the answer is not loaded; null when the volume is as large as was asked for.</returns>
+    /// <returns>Why the reply was not loaded; null if it was, or if that was unnecessary.</returns>
     async Task<Refusal?> LoadAsync(Guid volume, long absoluteBytes, ExtendVolumeReply reply)
     {
         if (reply.Volume != volume.ToString())
         {
-            // R12: it answers what was asked, or it is not loaded.
+            // R12: the reply must be for the requested volume.
             return Refusal.Damaged(
                 $"the request was for volume {volume}, but the SPM replied for '{reply.Volume}'; its segments are not loaded.");
         }
@@ -144,7 +148,7 @@ sealed class VolumeGrowth(
         }
         return await segments.GrowAsync(volume, reply) switch
         {
-            // Another answer overtook this one and brought at least as much.
+            // A concurrent reply has already extended the volume at least as far.
             GrowOutcome.Refused when volumes.Find(volume)?.Export.Table.AllocatedBytes >= absoluteBytes => null,
             GrowOutcome.Refused refused => Refusal.Conflict(refused.Message),
             _ => null,
@@ -153,7 +157,7 @@ sealed class VolumeGrowth(
 
     public async ValueTask<ExtendAnswer> AskAsync(VolumeKey volume, long absoluteBytes, CancellationToken stop)
     {
-        // When the pool has not the whole chunk any more, one extent still keeps the guest going.
+        // If the pool cannot supply the whole chunk, one extent still keeps the guest running.
         var least = (volumes.Find(volume.Volume)?.Export.AllocatedBytes ?? absoluteBytes) + policy.ExtentBytes;
         var (reply, refusal) = await GrowToFitAsync(volume.Volume, Math.Min(least, absoluteBytes), absoluteBytes, stop);
         return reply is not null ? new ExtendAnswer.Extended(Writable(volume.Volume, reply)) : new ExtendAnswer.Refused(refusal!.Message);
@@ -167,8 +171,8 @@ sealed class VolumeGrowth(
     static long WritableAtNominal(ActiveVolume there) =>
         TailTable.WritableBytes(there.NominalBytes, there.Export.ReserveBytes, there.NominalBytes);
 
-    /// <summary>For writes that wait behind the end of one volume.</summary>
-    /// <param name="grew">Told the new size, so that the guest's threshold follows.</param>
+    /// <summary>Creates the port through which one volume's held writes request extends.</summary>
+    /// <param name="grew">Receives the new size, so that the guest's threshold can be moved.</param>
     public IGrowthRequests ForHeldWrites(Guid volume, Action<long> grew) => new GrowthCallback(async (wanted, stop) =>
     {
         var there = volumes.Find(volume);
@@ -183,7 +187,7 @@ sealed class VolumeGrowth(
         return GrowthAnswer.Granted;
     });
 
-    /// <summary>As much as would be good to have; when the pool has not that much, what is needed at least.</summary>
+    /// <summary>Requests the target size, and falls back to the needed size if the pool has too little space.</summary>
     async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> GrowToFitAsync(Guid volume, long neededBytes, long targetBytes, CancellationToken stop)
     {
         var active = volumes.Find(volume);
@@ -208,6 +212,6 @@ sealed class VolumeGrowth(
         return answer;
     }
 
-    /// <summary>How far its guest may write by now.</summary>
+    /// <summary>The offset up to which the guest can write after the extend.</summary>
     long Writable(Guid volume, ExtendVolumeReply reply) => volumes.Find(volume)?.Export.AllocatedBytes ?? reply.AllocatedBytes;
 }

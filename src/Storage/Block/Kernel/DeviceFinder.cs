@@ -6,7 +6,7 @@ namespace OvirtSpm.Storage.Block.Kernel;
 
 /// <summary>Looks for devices of a domain by the uuid in their label, never by their name.</summary>
 /// <param name="given">Paths, directories, and patterns with * and ? in the last part.</param>
-/// <param name="first">The domain's first LUN, which is none of them.</param>
+/// <param name="first">The domain's first LUN, which is excluded from the search.</param>
 sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOnly, int? sectorSize) : IDeviceFinder
 {
     static readonly string[] WwidLinks = ["dm-uuid-mpath-", "wwn-", "scsi-3", "nvme-eui.", "nvme-uuid."];
@@ -40,7 +40,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
             device.Dispose();
             if (its != identity)
             {
-                // A path below a multipath device, or a copy of the LUN: writing to the wrong one of two loses data.
+                // One may be a path of a multipath device, or a clone of the LUN. Writing to the wrong one would lose data.
                 problem =
                     $"{found.Path} and {path} both carry its label and are different devices: specify exactly one of them with --device";
                 found.Dispose();
@@ -116,7 +116,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         }
         catch (Exception unusable) when (unusable is DeviceRefusedException or Refusal or IOException)
         {
-            return null; // whatever it is, this host cannot use it
+            return null; // a device that cannot be opened or read is not a candidate
         }
     }
 }

@@ -7,25 +7,33 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 
-/// <summary>R31 for a node that is killed, or stands still: a shell of its own session that ends what waits behind the ends of volumes when nobody else would.</summary>
-/// <remarks>It hears of the node every second. What it lets go on meets the map's table "error" (R17); the node, or its next life, holds again. It ends a hold
-/// limit after its node. So a write waits at most a hold limit longer, or <see cref="LeastSilence"/> where that is less, and not longer than 115 s, unless a
-/// next life begins and is as long in looking after it. Not a second process of ours: that would be a second runtime on each host and could hang in the
-/// same way. The kernel has no timer that resumes a map.</remarks>
+/// <summary>
+/// Enforces R31 when the node is killed or hangs: a shell in its own session fails the writes that are held in the kernel.
+/// </summary>
+/// <remarks>
+/// The node sends a heartbeat every second. When it stops, the shell resumes the holds, whose "error" tables fail the requests (R17); a
+/// recovered or restarted node suspends them again. If the node exits, the shell first waits up to one hold limit for a restart, and then
+/// exits too. A write thus waits at most one more hold limit, or <see cref="LeastSilence"/> if that is longer, and at most 115 s in total,
+/// unless a restarted node is also slow to take it over.
+/// The guard is a shell because a second .NET process would cost another runtime on each host, and could hang in the same way. The kernel
+/// has no timer that resumes a map.
+/// </remarks>
 sealed class HoldGuard : IDisposable
 {
     static readonly TimeSpan Beat = TimeSpan.FromSeconds(1);
 
-    /// <summary>A busy machine is none that stands still.</summary>
+    /// <summary>The minimum heartbeat timeout, so that a busy node is not mistaken for a hung one.</summary>
     static readonly TimeSpan LeastSilence = TimeSpan.FromSeconds(5);
 
-    /// <summary>After 120 s a guest's Linux calls the tasks that wait hung.</summary>
+    /// <summary>Below the 120 s after which a Linux guest reports hung tasks.</summary>
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(115);
 
     const string IsReady = "ready";
 
-    /// <summary>Arguments: seconds of silence, seconds for the next life, the lock that a living node has, the start of the maps' uuids, dmsetup. A map may have
-    /// a table that its node had loaded and not made live: nobody knows any more whether that still holds.</summary>
+    /// <summary>
+    /// Arguments: the heartbeat timeout and the wait for a restart (both in seconds), the lock file of a running node, the UUID prefix of
+    /// the maps, and the dmsetup command. An inactive table is cleared before the resume, because it may be outdated.
+    /// </summary>
     const string Script = $$"""
         for tool in flock "$5"; do
             command -v "$tool" >/dev/null || { echo "$tool not found"; exit 1; }
@@ -47,7 +55,10 @@ sealed class HoldGuard : IDisposable
         done
         """;
 
-    /// <summary>Of nodes that have ended. Not closed before this process is gone: what has no lock then was this node's; what has one is its next life's.</summary>
+    /// <summary>
+    /// Keeps the pipes of disposed guards open until this process exits. A shell that then finds the lock held knows that it belongs to a
+    /// restarted node.
+    /// </summary>
     static readonly ConcurrentBag<Process> Left = [];
 
     readonly Lock gate = new();
@@ -66,10 +77,10 @@ sealed class HoldGuard : IDisposable
         timer.Change(Beat, Timeout.InfiniteTimeSpan);
     }
 
-    /// <param name="livesWhile">A file that a living node has locked.</param>
-    /// <param name="maps">How the uuids of the domain's maps begin.</param>
-    /// <param name="lives">Does this node end by itself what waits?</param>
-    /// <exception cref="Refusal">It cannot be started.</exception>
+    /// <param name="livesWhile">A file that a running node keeps locked.</param>
+    /// <param name="maps">The UUID prefix of the domain's maps.</param>
+    /// <param name="lives">Whether the node is handling held writes itself. Heartbeats are sent only while it is.</param>
+    /// <exception cref="Refusal">The shell cannot be started, or a tool is missing.</exception>
     public static HoldGuard Start(TimeSpan holdLimit, string livesWhile, string maps, Func<bool> lives, TimeProvider clock, ILogger log, string dmsetup = "dmsetup")
     {
         var patience = holdLimit < LongestWait - holdLimit ? holdLimit : LongestWait - holdLimit;
@@ -78,16 +89,16 @@ sealed class HoldGuard : IDisposable
         return new HoldGuard(() => Launch(arguments), lives, clock, log);
     }
 
-    /// <returns>A program without which <see cref="Start"/> would refuse; null when all are there.</returns>
+    /// <returns>A missing program that <see cref="Start"/> requires; null if all are installed.</returns>
     public static string? MissingTool() => Array.Find<string>(
         ["setsid", "bash", "flock", "dmsetup"], tool => !$"{Environment.GetEnvironmentVariable("PATH")}".Split(':').Any(folder => File.Exists(Path.Combine(folder, tool))));
 
-    /// <summary>It has done what there was to do after its node.</summary>
+    /// <summary>Completes when the shell has exited.</summary>
     public Task Ended => shell.WaitForExitAsync();
 
     internal void Kill() => shell.Kill();
 
-    /// <summary>This node ends: from now on it hears nothing, and once the process is gone it does what there is to do.</summary>
+    /// <summary>Stops the heartbeats. The shell keeps running, and cleans up after this process has exited.</summary>
     public void Dispose()
     {
         lock (gate)
@@ -98,7 +109,7 @@ sealed class HoldGuard : IDisposable
         }
     }
 
-    /// <summary>As the end of the process does.</summary>
+    /// <summary>Closes the shell's pipe, as the exit of this process would.</summary>
     internal void Leave()
     {
         Dispose();
@@ -126,13 +137,13 @@ sealed class HoldGuard : IDisposable
             }
             catch (IOException)
             {
-                // Killed in this very moment: seen at the next beat.
+                // The shell has just died; the next heartbeat replaces it.
             }
             timer.Change(Beat, Timeout.InfiniteTimeSpan);
         }
     }
 
-    /// <summary>Somebody killed it.</summary>
+    /// <summary>Starts a new shell after the previous one was killed.</summary>
     void Replace()
     {
         try
@@ -145,7 +156,7 @@ sealed class HoldGuard : IDisposable
         }
         catch (Refusal refused) when (refused.Message == missing)
         {
-            // Said already; asked again at the next beat.
+            // Already logged; the next heartbeat retries.
         }
         catch (Refusal refused)
         {

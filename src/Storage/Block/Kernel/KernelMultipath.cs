@@ -4,8 +4,8 @@ using OvirtSpm.Storage.Block.Domain.Paths;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 
-/// <summary>Multipath devices, from sysfs and device-mapper; what is configured, from multipathd.</summary>
-/// <remarks>The kernel's state is what I/O meets, and it can be read without the daemon.</remarks>
+/// <summary>Reads the state of multipath devices from sysfs and device-mapper, and their configuration from multipathd.</summary>
+/// <remarks>The kernel's state determines what happens to I/O, and can be read without the daemon.</remarks>
 sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
 {
     readonly Lazy<DeviceMapper?> mapper = new(DeviceMapper.TryOpen);
@@ -24,7 +24,7 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            return null; // no device-mapper device, or gone by now
+            return null; // not a device-mapper device, or removed in the meantime
         }
     }
 

@@ -8,8 +8,8 @@ namespace OvirtSpm.Storage.Block.Kernel;
 /// <summary>Finds and opens LUNs.</summary>
 static class LunAccess
 {
-    /// <param name="path">Of a device or an image file, or <c>wwid:</c> and a LUN's own name.</param>
-    /// <param name="devices">Where the domain's other devices are looked for, beside where the host that added them saw them.</param>
+    /// <param name="path">The path of a device or an image file, or <c>wwid:</c> followed by the LUN's WWID.</param>
+    /// <param name="devices">Where to search for the domain's other devices, in addition to the paths recorded in the metadata.</param>
     public static ILun OpenLun(string path, bool readOnly, int? sectorSize = null, long minimumBytes = 0, IReadOnlyList<string>? devices = null)
     {
         DomainAddress.RefuseDirectory(path, "has no LUN, and this command needs one");
@@ -19,14 +19,14 @@ static class LunAccess
         return new LunSet(Lun.Open(first, readOnly, sectorSize, minimumBytes), new DeviceFinder(others, first, readOnly, sectorSize), ThisHost.BootClock);
     }
 
-    /// <summary>For verbs that take no option of their own.</summary>
+    /// <summary>The search paths from the environment, which also serve commands without a <c>--device</c> option.</summary>
     static string[] KnownDevices => Environment.GetEnvironmentVariable("SPM_DEVICES")?.Split(':', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
-    /// <summary>Where this host has a device that is named by its path or as <c>wwid:NAME</c>.</summary>
+    /// <summary>Resolves a path or <c>wwid:NAME</c> to an absolute device path on this host.</summary>
     /// <exception cref="Refusal">No device has that name, or several have.</exception>
     public static string PathOf(string given) => Path.GetFullPath(new LunByWwid().PathOf(given));
 
-    /// <summary>For settings: disks get other names when they are found in another order.</summary>
+    /// <summary>A persistent name for configuration files. Kernel names such as sdb depend on the order of discovery.</summary>
     public static string StableNameOf(string given) =>
         new LunByWwid().NameOf(given) ?? LvmFolder.NamesOf(given).Stable.FirstOrDefault(Path.GetFullPath(given));
 

@@ -2,14 +2,14 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 
-/// <summary>A LUN by the name that the storage itself gives it, whatever this host calls it: <c>wwid:3600…</c>.</summary>
-/// <param name="sysfs">Another tree in its place, for tests.</param>
+/// <summary>Finds a LUN by its WWID (<c>wwid:3600…</c>), which is independent of the device names on this host.</summary>
+/// <param name="sysfs">The root of sysfs; tests pass another directory.</param>
 sealed class LunByWwid(string sysfs = "/sys")
 {
     public const string Prefix = "wwid:";
 
-    /// <returns>The device's path: the multipath device where there is one. What is no wwid stays as it is.</returns>
-    /// <exception cref="Refusal">No device has it, or several have and nothing joins them.</exception>
+    /// <returns>The device's path, preferring the multipath device. An address without the prefix is returned unchanged.</returns>
+    /// <exception cref="Refusal">No device has the WWID, or several have it and no multipath device combines them.</exception>
     public string PathOf(string given)
     {
         if (!given.StartsWith(Prefix, StringComparison.Ordinal))
@@ -41,7 +41,7 @@ sealed class LunByWwid(string sysfs = "/sys")
         };
     }
 
-    /// <returns>A name that another host with this LUN can use, too; null when the storage gave it none.</returns>
+    /// <returns>A name that is also valid on other hosts with this LUN; null if the device has no usable WWID.</returns>
     public string? NameOf(string given)
     {
         if (given.StartsWith(Prefix, StringComparison.Ordinal))
@@ -51,18 +51,18 @@ sealed class LunByWwid(string sysfs = "/sys")
         var device = Sysfs.DirectoryOf(Path.GetFullPath(given), sysfs);
         if (Sysfs.MultipathWwid(device) is { } joined)
         {
-            // At boot one path is there before the multipath device is: by its WWID that path would be taken.
+            // Name the multipath device itself. At boot, a single path appears first, and a lookup by WWID would select that path.
             var link = $"/dev/disk/by-id/dm-uuid-{Sysfs.Multipath}{joined}";
             return File.Exists(link) ? link : Sysfs.MapperPath(device);
         }
-        // What an emulated disk says of itself may have blanks, and need not be its own.
+        // The WWID of an emulated disk may contain spaces, and need not be unique.
         return OwnWwid(device) is { Length: > 0 } wwid && !wwid.Any(char.IsWhiteSpace) ? Prefix + wwid : null;
     }
 
-    /// <summary>A SCSI disk has it in another place than an NVMe one.</summary>
+    /// <summary>SCSI and NVMe disks expose the WWID at different sysfs paths.</summary>
     static string? OwnWwid(string device) => Sysfs.Text($"{device}/device/wwid") is { Length: > 0 } scsi ? scsi : Sysfs.Text($"{device}/wwid");
 
-    /// <summary>udev and multipath put the kind of the name as a digit in front, the kernel as a word.</summary>
+    /// <summary>Converts the kernel's type prefix (naa., eui.) to the digit that udev and multipath use.</summary>
     static string Normal(string wwid) => wwid switch
     {
         ['n', 'a', 'a', '.', .. var rest] => "3" + rest,

@@ -6,7 +6,9 @@ using OvirtSpm.Storage.Block.Domain.Paths;
 namespace OvirtSpm.Storage.Block.Kernel;
 
 /// <summary>multipathd's command socket.</summary>
-/// <remarks>Both ways: u64 length in this machine's byte order, then so many bytes, the last one zero. Seen with 0.9.4.</remarks>
+/// <remarks>
+/// Requests and replies are a u64 length in native byte order, followed by that many bytes, ending in NUL. Observed with 0.9.4.
+/// </remarks>
 /// <param name="socket">An abstract name, in the kernel's notation with a leading @, or a path.</param>
 sealed class MultipathDaemon(TimeProvider clock, string socket = MultipathDaemon.DefaultSocket)
 {

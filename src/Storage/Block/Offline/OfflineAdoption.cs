@@ -2,17 +2,17 @@ using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Makes a domain that oVirt wrote one that we may lead: the volume <c>spm</c> and our tags, in one commit under the SPM lease.</summary>
+/// <summary>Adopts an oVirt domain: adds the <c>spm</c> volume and the ovirt-spm tags in one commit, under the SPM lease.</summary>
 /// <remarks>
-/// The content is written first, into an extent that belongs to nobody. A crash before the commit leaves the domain as oVirt made it, one
-/// after it an adopted domain; both are oVirt's to use, and asking again completes it.
+/// The volume's contents are written first, to a free extent. A crash leaves the domain either unchanged or fully adopted. oVirt can use it
+/// in both states, and the command can be repeated.
 /// </remarks>
 static class OfflineAdoption
 {
     const string What = "cannot adopt the domain";
     const long ZeroStep = 32 << 20;
 
-    /// <exception cref="Refusal">Somebody uses the domain, or it cannot be adopted as it is.</exception>
+    /// <exception cref="Refusal">The domain is in use, or cannot be adopted in its current state.</exception>
     public static async Task<PoolDomain> RunAsync(ILun lun, OfflinePorts ports, AdoptionOptions options, CancellationToken stop)
     {
         var domain = await StorageDomain.OpenAnyAsync(lun);
@@ -20,7 +20,7 @@ static class OfflineAdoption
         {
             return already;
         }
-        await AdoptionPlan.MakeAsync(domain, options); // what can be refused is refused before a host id is taken
+        await AdoptionPlan.MakeAsync(domain, options); // validate before acquiring a host id
         var tenure = await OvirtDomainLease.TakeAsync(new LunLeases(domain), ports, options, What, stop);
         try
         {
@@ -32,10 +32,10 @@ static class OfflineAdoption
         }
     }
 
-    /// <summary>Under the SPM lease.</summary>
+    /// <summary>The caller must hold the SPM lease.</summary>
     internal static async Task<PoolDomain> AsSpmAsync(ILun lun, OfflinePorts ports, AdoptionOptions options, PoolFence fence)
     {
-        // Read again: an extent that was free before the lease was ours may be a volume's now.
+        // Reread the metadata: an extent that was free before the lease was acquired may have been allocated since.
         var domain = await StorageDomain.OpenAnyAsync(lun);
         if (domain is PoolDomain already)
         {
@@ -65,12 +65,12 @@ static class OfflineAdoption
         };
     }
 
-    /// <summary>Before the commit: whoever finds the volume finds its superblock, and may rely on everything behind it.</summary>
+    /// <summary>Initializes the volume's extent before the commit, so that the volume never exists without valid contents.</summary>
     static async Task FillAsync(ILun lun, AdoptionPlan plan, IChoice choice, PoolFence fence)
     {
         for (var done = 0L; done < SpmLayout.VolumeBytes; done += ZeroStep)
         {
-            // R13: in steps, each of which asks the fence.
+            // R13: zero in steps, and check the fence before each.
             var at = plan.OffsetBytes + done;
             if (fence.Issue(() => lun.Data.ZeroAsync(at, ZeroStep, mayPunch: false)) is not { } zeroing)
             {

@@ -3,18 +3,18 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Gives a domain back to oVirt: the volume <c>spm</c> and our tags go, in one commit; everything else stays as it is.</summary>
+/// <summary>Returns a domain to oVirt: removes the <c>spm</c> volume and the ovirt-spm tags in one commit.</summary>
 /// <remarks>
-/// First as any SPM, so that what a former one left open comes to its end (R6b, S4). Then, with nothing open and nobody in the domain, the
-/// last commit of ours: its text carries neither epoch nor tripwire. A crash before it leaves our domain, one after it oVirt's.
-/// So VDSM's next commit is a foreign text to no SPM of ours, and adopting the domain again begins with a clean record.
+/// A normal SPM term runs first, to recover whatever a former SPM left open (R6b, S4). With no open operations and no other hosts, a final
+/// commit then writes a text without the epoch tag and the <c>spm_epoch</c> key. A crash leaves the domain either still adopted or fully
+/// released. VDSM's later commits are thus not treated as foreign texts, and a new adoption starts from a clean state.
 /// </remarks>
 static class OfflineRelease
 {
     const string What = "cannot release the domain";
 
-    /// <param name="open">The same LUN, opened anew: each part holds its own locks and gives them back.</param>
-    /// <exception cref="Refusal">Somebody uses the domain, an operation stays open, or it is not oVirt's to have.</exception>
+    /// <param name="open">Opens the LUN. Each phase opens it separately, so that it acquires and releases its own locks.</param>
+    /// <exception cref="Refusal">The domain is in use, an operation remains open, or oVirt does not support its geometry.</exception>
     public static async Task RunAsync(Func<ILun> open, OfflinePorts ports, bool wait, CancellationToken stop)
     {
         using (var lun = open())
@@ -49,7 +49,7 @@ static class OfflineRelease
         }, stop);
     }
 
-    /// <summary>Under the SPM lease, with nobody in the domain.</summary>
+    /// <summary>The caller must hold the SPM lease, and no other host may be in the domain.</summary>
     internal static async Task<Led<VolumeGroup>> CommitAsync(ILun lun, PoolDomain domain, OfflinePorts ports, PoolFence fence)
     {
         var opened = await lun.OpenStoreAsync(ports.WallClock, Environment.MachineName);
@@ -81,7 +81,7 @@ static class OfflineRelease
         draft.ChangeVgTags(draft.Tags.Where(tag => PoolTags.IsOurs(tag) && !PoolTags.IsEpoch(tag)), []);
         if (draft.SystemId == guard && draft.SetSystemId("") is EditOutcome.Refused refused)
         {
-            return refused.Reason; // oVirt's lvm2 would not see the domain
+            return refused.Reason; // with the guard's system ID, oVirt's lvm2 would not see the domain
         }
         draft.LeaveToOthers();
         return null;

@@ -4,20 +4,19 @@ using OvirtSpm.Storage.Block.Spm.Devices;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Takes the space in by which devices of a domain became larger, as the SPM of a domain that nobody uses (R20).</summary>
+/// <summary>Adds the new space of enlarged devices to a domain that no host is using, acting as its SPM (R20).</summary>
 /// <remarks>
-/// The end of each device moves, and what the second metadata area lay on is given away afterwards: a write of a former SPM that is still on its
-/// way to it would land in a volume. So every host id has to be given back in order (R8), a host that is merely proven dead is none (R6).
-/// One that an operator has confirmed dead is (R11).
-/// First as any SPM, so that both copies are current and nothing is open.
+/// The second metadata area moves to the new end of the device, and its old location becomes allocatable, so a former SPM's late write to
+/// it would land in a volume. Every host id must therefore have been released cleanly (R8), or confirmed dead by an operator (R11); an
+/// expired lease is not enough (R6). A normal SPM term runs first, so that both copies are current and no operation is open.
 /// </remarks>
 static class OfflineResize
 {
     const string What = DeviceGrowth.What;
 
-    /// <param name="open">The same LUN, opened anew: each part holds its own locks and gives them back.</param>
-    /// <returns>What every device has now.</returns>
-    /// <exception cref="Refusal">Somebody uses the domain, or a device cannot be taken as it is.</exception>
+    /// <param name="open">Opens the LUN. Each phase opens it separately, so that it acquires and releases its own locks.</param>
+    /// <returns>The old and new size of each device.</returns>
+    /// <exception cref="Refusal">The domain is in use, or a device cannot be resized.</exception>
     public static async Task<IReadOnlyList<ResizeDeviceReply>> RunAsync(Func<ILun> open, OfflinePorts ports, CancellationToken stop)
     {
         using (var lun = open())
@@ -40,7 +39,7 @@ static class OfflineResize
         }, stop);
     }
 
-    /// <summary>Under the SPM lease, with nobody in the domain.</summary>
+    /// <summary>The caller must hold the SPM lease, and no other host may be in the domain.</summary>
     internal static async Task<Led<IReadOnlyList<ResizeDeviceReply>>> CommitAsync(ILun lun, PoolDomain domain, OfflinePorts ports, PoolFence fence)
     {
         var read = await lun.ReadGroupAsync();
@@ -49,7 +48,7 @@ static class OfflineResize
         var areCopiesCurrent = read.UsedCopies == 2 && read.Copies.All(copy => copy.State is CopyState.Current or CopyState.Ignored);
         if (grown.Count > 0 && !areCopiesCurrent)
         {
-            // What becomes the new copy has to be what every reader takes.
+            // The text that is copied to the new area must be the one that every reader selects.
             throw Refusal.Conflict($"{lun.Path}: {What}: one of the metadata copies is not current. A node, or any command that writes, "
                 + "repairs this; 'spm metadata check' shows both.");
         }
@@ -65,7 +64,7 @@ static class OfflineResize
                     throw Refusal.NotLeader($"{lun.Path}: {What}: the lease was lost. The domain was not changed; try again.");
                 }
             }
-            // Opened now: by the labels as they are.
+            // Open the store only at this point, so that it reads the updated labels.
             var opened = await lun.OpenStoreAsync(ports.WallClock, Environment.MachineName);
             if (opened is not OpenOutcome.Opened { Store: var store })
             {

@@ -2,20 +2,20 @@ using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Makes a kept text current again, as the SPM of a domain that nobody uses (R20).</summary>
+/// <summary>Restores saved metadata to a domain that no host is using, acting as its SPM (R20).</summary>
 /// <remarks>
-/// Volumes may lie elsewhere afterwards, or be gone: whoever had one active would write into other volumes' extents. So no host may
-/// hold a host id but this verb, and no map may name a volume, looked at again once the SPM lease is held. The restored text begins an epoch
-/// without a journal; the next SPM judges open operations from the volumes as they are.
+/// A restore can move or remove volumes, so a host with an active volume could write to another volume's extents. No other host id may
+/// therefore be held, and no activation map may list a volume; both are checked again under the SPM lease. The restored text starts an
+/// epoch without a journal, and the next SPM resolves open operations from the volumes' actual state.
 /// </remarks>
 static class OfflineRestore
 {
     const string What = "nothing was restored";
 
-    /// <param name="kept">The text; its group has to be the one on the LUN.</param>
+    /// <param name="kept">The saved metadata. It must describe the volume group that is on the LUN.</param>
     /// <param name="acceptsLoss">Restores it even if disks lose data.</param>
-    /// <returns>What is current now.</returns>
-    /// <exception cref="Refusal">Somebody is alive, or the text does not fit this LUN.</exception>
+    /// <returns>The metadata that is current after the restore.</returns>
+    /// <exception cref="Refusal">The domain is in use, the text does not match this LUN, or disks would lose data.</exception>
     public static async Task<VolumeGroup> RunAsync(
         ILun lun, OfflinePorts ports, VolumeGroup kept, bool acceptsLoss, bool wait, CancellationToken stop)
     {
@@ -25,11 +25,11 @@ static class OfflineRestore
             throw Refusal.Conflict($"{lun.Path}: {What}: the LUN contains volume group {found.Name} ({found.Uuid}), "
                 + $"but the file describes {kept.Name} ({kept.Uuid}).");
         }
-        // Where no copy can be read any more, the file says where the leases lie. What stands there has to be leases of this domain.
+        // If no copy is readable, the saved text locates the leases. The records found there must belong to this domain.
         var domain = await PoolDomain.OpenAsync(lun, read.Group ?? kept, isLost: read.Group is null);
         if (domain.MovedSince(kept) is not null)
         {
-            // R23: the leases under which this is written would be elsewhere afterwards.
+            // R23: the restore must not move the leases that protect it.
             throw Refusal.Conflict($"{lun.Path}: {What}: the location of a special volume differs between the file and the LUN.");
         }
         var use = new DomainUse(domain, ports.BootClock);
@@ -53,7 +53,9 @@ static class OfflineRestore
         }, stop);
     }
 
-    /// <summary>Under the SPM lease, so that no volume grows between the comparison and the commit.</summary>
+    /// <summary>
+    /// Selects the text to restore. Runs under the SPM lease, so that no volume grows between the comparison and the commit.
+    /// </summary>
     static async Task<VolumeGroup> ChooseAsync(PoolDomain domain, VolumeGroup kept, bool acceptsLoss, OfflinePorts ports)
     {
         var read = await domain.Lun.ReadGroupAsync();

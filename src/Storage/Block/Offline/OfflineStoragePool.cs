@@ -4,8 +4,10 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Answers requests straight on the LUN: what can be refused is refused before a host id is taken or a byte written.</summary>
-/// <remarks>The look before is only for comfort; everything is judged again under the lease.</remarks>
+/// <summary>
+/// Handles requests directly on the LUN, without a node. A request is validated before a host id is acquired or anything is written.
+/// </summary>
+/// <remarks>That early validation only fails fast; everything is checked again under the lease.</remarks>
 sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStoragePool
 {
     readonly LunReader reader = new(lun);
@@ -26,7 +28,7 @@ sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStor
         }
         catch (Refusal gone) when (gone.Code == RefusalCode.NotFound && volume is not null && EndedBefore(request, volume))
         {
-            // The new SPM ends what was left open before it is asked: this had been asked for, and is done.
+            // The takeover has recovered an interrupted attempt at the same deletion or merge, so the request is already fulfilled.
             object done = request is DeleteVolumeRequest ? new DeleteVolumeReply(volume.Name, volume.AllocatedBytes, (await reader.ViewAsync()).Group.Seqno) : VolumeReply.Merged(volume.Name);
             return (TReply)done;
         }
@@ -95,7 +97,9 @@ sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStor
         }
     }
 
-    /// <summary>By its whole uuid: what the name meant when we looked is what is changed, whatever else got that name since.</summary>
+    /// <summary>
+    /// Replaces the reference with the resolved UUID, so that the request still targets the validated volume if its alias is reassigned.
+    /// </summary>
     static IPoolRequest<TReply> Pinned<TReply>(IPoolRequest<TReply> request, VolumeInfo? volume)
     {
         IPoolRequest pinned = request switch

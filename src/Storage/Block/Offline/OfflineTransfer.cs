@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Brings disks in and out straight on the LUN, as its SPM for as long as that takes.</summary>
+/// <summary>Imports and exports disks directly on the LUN, acting as SPM for the duration of the transfer.</summary>
 sealed class OfflineTransfer(ILun lun, OfflinePorts ports, bool wait) : IFileTransfer
 {
     readonly LunReader reader = new(lun);

@@ -1,9 +1,13 @@
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>A takeover that is one commit and no term: for verbs that change what the journal itself rests on.</summary>
+/// <summary>
+/// A takeover that makes one commit and starts no term, for commands that change the layout on which the journal depends.
+/// </summary>
 static class SingleCommitTakeover
 {
-    /// <summary>Only over a journal in which nothing is open and nothing is lost: what such a commit does is not in it.</summary>
+    /// <summary>
+    /// Allows the commit only if the journal has no open operations and no lost commits, because this commit is not journaled.
+    /// </summary>
     public static async ValueTask<TakeOverBasis> NothingOpenAsync(this JournalPlace place, PoolDomain domain, VolumeGroup found, PoolFence fence, Func<VolumeGroupDraft, string?> change)
     {
         var journal = await place.ReadAsync(found);

@@ -7,17 +7,17 @@ static class DeviceFilter
 {
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    /// <summary>Rejects exactly this name.</summary>
+    /// <summary>Builds a filter pattern that rejects exactly this name.</summary>
     public static string Rejecting(string name) => $"r|^{Regex.Replace(name, "[.+]", "[$0]")}$|";
 
-    /// <summary>Names that need nothing but that to stand in a pattern, and in lvm2's quotes.</summary>
+    /// <summary>Whether a name needs no more escaping than <see cref="Rejecting"/> applies, in a pattern and in lvm2's quotes.</summary>
     public static bool CanBeNamed(string name) => name.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '_' or '-' or '.' or ':' or '+' or '=' or '@' or ',');
 
     /// <summary>
-    /// lvm2 goes through a device's names; the first pattern that matches a name decides for that name. One accepted name is enough for
-    /// the device; without one, one rejected name keeps it closed.
+    /// Evaluates a filter as lvm2 does. For each name of a device, the first matching pattern decides. The device is rejected if at least
+    /// one name is rejected and none is accepted.
     /// </summary>
-    /// <returns>Whether it stays closed, and the pattern and name that open it although another name is rejected or none is.</returns>
+    /// <returns>Whether the device is rejected and, if a pattern explicitly accepts it, that pattern and the matching name.</returns>
     public static (bool Rejected, string? AcceptedBy, string? AcceptedName) Judge(IReadOnlyList<string> patterns, IReadOnlyList<string> names)
     {
         var rejected = false;

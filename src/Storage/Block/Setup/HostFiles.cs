@@ -1,17 +1,17 @@
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <summary>What the host's lvm2 is told, as it stands in <c>/etc/lvm</c>; null for a file that is not there.</summary>
+/// <summary>The contents of the host's lvm2 configuration files in <c>/etc/lvm</c>; null for a missing file.</summary>
 /// <param name="Local"><c>lvmlocal.conf</c>, which lvm2 reads last and which wins.</param>
 /// <param name="DevicesFile"><c>devices/system.devices</c></param>
 sealed record HostFiles(byte[]? Conf, byte[]? Local, byte[]? DevicesFile);
 
-/// <param name="Path">As it was given.</param>
-/// <param name="Names">Every name that lvm2 may know it by.</param>
-/// <param name="Stable">Those that mean the same device after the next start.</param>
-/// <param name="PvUuid">32 characters; null where no label of lvm2 is.</param>
+/// <param name="Path">The path as the user specified it.</param>
+/// <param name="Names">All names under which lvm2 may find the device.</param>
+/// <param name="Stable">The names that refer to the same device after a reboot.</param>
+/// <param name="PvUuid">The PV's UUID as 32 characters; null if the device has no LVM label.</param>
 sealed record HostLun(string Path, IReadOnlyList<string> Names, IReadOnlyList<string> Stable, string? PvUuid);
 
-/// <summary>What is to be done so that the host's lvm2 leaves the LUNs closed.</summary>
+/// <summary>The configuration change, if any, that hides the LUNs from the host's lvm2.</summary>
 abstract record HostPlan
 {
     HostPlan()
@@ -20,8 +20,8 @@ abstract record HostPlan
 
     public sealed record Nothing(string Why) : HostPlan;
 
-    /// <param name="Local">The file afterwards; null: it goes away.</param>
-    /// <param name="Removed">Lines that go.</param>
-    /// <param name="Added">Lines that come.</param>
+    /// <param name="Local">The new contents of lvmlocal.conf; null to delete the file.</param>
+    /// <param name="Removed">The lines to remove.</param>
+    /// <param name="Added">The lines to add.</param>
     public sealed record Change(byte[]? Local, IReadOnlyList<string> Removed, IReadOnlyList<string> Added, IReadOnlyList<string> Notes) : HostPlan;
 }

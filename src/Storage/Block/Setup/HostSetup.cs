@@ -4,10 +4,12 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <summary>Pure: what to write into <c>lvmlocal.conf</c> so that lvm2 of this host never opens a pool's LUNs, or takes that back.</summary>
+/// <summary>
+/// Computes the change to <c>lvmlocal.conf</c> that hides a pool's LUNs from this host's lvm2, or that undoes it. Performs no I/O.
+/// </summary>
 /// <remarks>
-/// One setting does it: a device that <c>global_filter</c> rejects is not scanned, not activated when it appears, and no command touches it.
-/// lvm2 joins the sections of its files, and lvmlocal.conf wins (2.03.16).
+/// One setting suffices: a device that <c>global_filter</c> rejects is not scanned, autoactivated or used by any command. lvm2 merges the
+/// sections of its files, and lvmlocal.conf takes precedence (observed with 2.03.16).
 /// </remarks>
 static partial class HostSetup
 {
@@ -16,7 +18,7 @@ static partial class HostSetup
     const string Initramfs = "the host's own volume groups are found as before. An initramfs has its own copy of these files, "
         + "which matters only if it activates a volume group (dracut -f, update-initramfs -u).";
 
-    /// <exception cref="Refusal">It cannot be told without guessing.</exception>
+    /// <exception cref="Refusal">The existing configuration cannot be parsed, or conflicts with the filter.</exception>
     public static HostPlan Plan(HostFiles files, IReadOnlyList<HostLun> luns)
     {
         var block = LocalBlock.Find(files.Local);
@@ -39,7 +41,7 @@ static partial class HostSetup
         {
             return new HostPlan.Nothing($"{Filter} in lvm.conf already rejects them");
         }
-        // One rejected name is enough, and a LUN gets more of them: udev adds one for the label that a domain gives it.
+        // Skip LUNs that are already rejected. One rejected name suffices, and udev adds another name once a LUN has a PV label.
         var open = luns.Where(lun => !DeviceFilter.Judge([.. block.Patterns, .. others], lun.Names).Rejected);
         List<string> ours = [.. block.Patterns.Concat(open.SelectMany(Wanted)).Distinct().Order(StringComparer.Ordinal)];
         foreach (var lun in luns)
@@ -89,7 +91,10 @@ static partial class HostSetup
         }
     }
 
-    /// <remarks>With it lvm2 ignores every filter, and complains of one. What it does when nobody says is built in; its own lvm.conf shows that in a comment.</remarks>
+    /// <remarks>
+    /// With a devices file, lvm2 ignores filters and warns about them. The default is compiled in, and the stock lvm.conf shows it in a
+    /// comment.
+    /// </remarks>
     static bool UsesDevicesFile(LvmSettings conf, LvmSettings local, byte[] text)
     {
         const string Name = "devices/use_devicesfile";

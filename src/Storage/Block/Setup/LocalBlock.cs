@@ -2,27 +2,29 @@ using System.Text;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <summary>Our lines in <c>lvmlocal.conf</c>, between two marks; everything else of the file is a person's and is not touched.</summary>
-/// <param name="Before">Bytes ahead of it, as they were.</param>
-/// <param name="Lines">Ours, marks included; empty when there is none.</param>
-/// <param name="After">Bytes behind it.</param>
-/// <param name="OwnsNewLine">The last line ahead of it had no end, and was given one.</param>
+/// <summary>
+/// The block that <c>spm host setup</c> manages in <c>lvmlocal.conf</c>, between two markers. The rest of the file is left unchanged.
+/// </summary>
+/// <param name="Before">The text before the block.</param>
+/// <param name="Lines">The block's lines, including the markers; empty if there is no block.</param>
+/// <param name="After">The text after the block.</param>
+/// <param name="OwnsNewLine">A newline was added to terminate the line before the block, and is removed with it.</param>
 sealed record LocalBlock(string Before, IReadOnlyList<string> Lines, string After, bool OwnsNewLine)
 {
     const string Begin = "# spm host setup: begin", End = "# spm host setup: end", Ours = " # spm", NoNewLine = " (the line before this one had no end)";
 
-    /// <summary>The file without it.</summary>
+    /// <summary>The file's text without the block.</summary>
     public string Rest => (OwnsNewLine ? Before[..^1] : Before) + After;
 
-    /// <summary>Patterns that we put there.</summary>
+    /// <summary>The patterns that <c>spm host setup</c> added, excluding those copied from lvm.conf.</summary>
     public IEnumerable<string> Patterns => Lines.Where(line => line.EndsWith(Ours, StringComparison.Ordinal)).Select(line => line.Trim().Split('"')[1]);
 
     public string Text => Before + string.Concat(Lines.Select(line => line + "\n")) + After;
 
-    /// <exception cref="Refusal">Only one of the marks is there.</exception>
+    /// <exception cref="Refusal">One marker is missing, or the markers are misplaced.</exception>
     public static LocalBlock Find(byte[]? file)
     {
-        // Latin-1: every byte comes back as it was.
+        // Latin-1 round-trips every byte unchanged.
         var text = Encoding.Latin1.GetString(file ?? []);
         var (begin, end) = (text.IndexOf(Begin, StringComparison.Ordinal), text.IndexOf(End, StringComparison.Ordinal));
         if (begin < 0 && end < 0)
@@ -39,7 +41,7 @@ sealed record LocalBlock(string Before, IReadOnlyList<string> Lines, string Afte
         return new LocalBlock(text[..begin], lines, text[after..], lines[0].EndsWith(NoNewLine, StringComparison.Ordinal));
     }
 
-    /// <param name="others">Patterns that counted before: ours must not take them away.</param>
+    /// <param name="others">The patterns of lvm.conf, which are repeated because this block overrides that setting.</param>
     public LocalBlock With(IEnumerable<string> ours, IReadOnlyList<string> others)
     {
         var owns = Lines.Count > 0 ? OwnsNewLine : Before.Length > 0 && !Before.EndsWith('\n');

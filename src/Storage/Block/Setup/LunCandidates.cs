@@ -4,20 +4,20 @@ using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <param name="Holds">What is on it; null when it is empty.</param>
+/// <param name="Holds">A description of the LUN's contents; null if it is empty.</param>
 sealed record LunCandidate(string Path, long SizeBytes, string? Holds);
 
-/// <summary>LUNs of this host that other hosts can have, too. Only reads.</summary>
-/// <param name="sysfs">Another tree in its place, for tests.</param>
+/// <summary>Finds this host's LUNs that could be shared with other hosts. Writes nothing.</summary>
+/// <param name="sysfs">The root of sysfs; tests pass another directory.</param>
 sealed class LunCandidates(string sysfs = "/sys")
 {
-    /// <summary>At the beginning, and as much at the end.</summary>
+    /// <summary>How much of each end of a LUN is checked for data.</summary>
     const int LookedAtBytes = 1 << 20;
 
-    /// <summary>In the path of a disk that comes over iSCSI, Fibre Channel or SAS.</summary>
+    /// <summary>Components of the sysfs path that identify an iSCSI, Fibre Channel or SAS disk.</summary>
     static readonly string[] shared = ["/session", "/rport-", "/end_device-"];
 
-    /// <exception cref="Refusal">None, or several, are empty: a person has to choose.</exception>
+    /// <exception cref="Refusal">There is not exactly one empty LUN of sufficient size, so the user must choose.</exception>
     public async Task<LunCandidate> ChooseAsync()
     {
         var found = new List<LunCandidate>();
@@ -29,7 +29,7 @@ sealed class LunCandidates(string sysfs = "/sys")
             }
             catch (Exception closed) when (closed is Refusal or IOException)
             {
-                // In use, or it does not answer.
+                // Skip a LUN that is in use or does not respond.
             }
         }
         return found.Where(lun => lun.Holds is null && lun.SizeBytes >= DomainLimits.SmallestLunBytes).ToList() switch
@@ -43,7 +43,7 @@ sealed class LunCandidates(string sysfs = "/sys")
         };
     }
 
-    /// <exception cref="Refusal">It cannot be opened, or is in use.</exception>
+    /// <exception cref="Refusal">The LUN cannot be opened, or is in use.</exception>
     public static async Task<LunCandidate> LookAsync(string path, int? sectorSize = null)
     {
         using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
@@ -53,7 +53,9 @@ sealed class LunCandidates(string sysfs = "/sys")
             signatures.Count > 0 ? string.Join(", ", signatures) : await IsBlankAsync(lun.Metadata) ? null : "unrecognized data");
     }
 
-    /// <summary>Not everything that people keep on a LUN has a signature: a database, an encrypted disk, a foreign file system.</summary>
+    /// <summary>
+    /// Checks for zeros, because some data has no known signature: a raw database, an encrypted disk, a foreign file system.
+    /// </summary>
     static async Task<bool> IsBlankAsync(IPvArea lun)
     {
         var part = new byte[Math.Min(LookedAtBytes, lun.SizeBytes / lun.SectorSize * lun.SectorSize)];
@@ -83,7 +85,7 @@ sealed class LunCandidates(string sysfs = "/sys")
         }
     }
 
-    /// <summary>A path of a multipath device, or a disk with partitions.</summary>
+    /// <summary>Whether a disk has partitions, or is held by another device, such as a multipath map.</summary>
     static bool IsUsed(string device) =>
         Directory.Exists($"{device}/holders") && Directory.EnumerateFileSystemEntries($"{device}/holders").Any()
         || Directory.EnumerateDirectories(device).Any(part => File.Exists($"{part}/partition"));

@@ -37,7 +37,7 @@ static class LunCheck
             : Fine("paths", $"{path} has {map.Paths.Count} paths");
     }
 
-    /// <returns>Null where the kernel says nothing of it.</returns>
+    /// <returns>Null if the device is aligned, or the kernel does not report its alignment.</returns>
     static Finding? Alignment(string path) =>
         Sysfs.Text($"{Sysfs.DirectoryOf(path)}/alignment_offset") switch
         {

@@ -2,17 +2,17 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <summary><c>/etc/lvm</c>, and the names of devices.</summary>
+/// <summary>Reads and writes the files in <c>/etc/lvm</c>, and lists the names of devices.</summary>
 sealed class LvmFolder(string root)
 {
     string Folder => Path.Combine(root, "etc/lvm");
 
     public string Local => Path.Combine(Folder, "lvmlocal.conf");
 
-    /// <summary>What the file was before the first change.</summary>
+    /// <summary>The path of the copy of lvmlocal.conf from before the first change.</summary>
     public string Backup => Local + ".before-spm";
 
-    /// <exception cref="Refusal">There is no lvm2 here, or the file is no plain file.</exception>
+    /// <exception cref="Refusal">lvm2 is not installed, or lvmlocal.conf is a symbolic link.</exception>
     public HostFiles Read()
     {
         if (!Directory.Exists(Folder))
@@ -28,9 +28,9 @@ sealed class LvmFolder(string root)
         return new HostFiles(Bytes(Path.Combine(Folder, "lvm.conf")), Bytes(Local), Bytes(Path.Combine(Folder, "devices/system.devices")));
     }
 
-    /// <summary>The file is seen as it was or as it becomes, also after a power cut.</summary>
-    /// <param name="text">Null: the file goes.</param>
-    /// <param name="keep">What it was is kept beside it, unless an earlier one is kept already.</param>
+    /// <summary>Replaces lvmlocal.conf atomically, even across a power failure.</summary>
+    /// <param name="text">The new contents; null to delete the file.</param>
+    /// <param name="keep">Back up the current file, unless a backup already exists.</param>
     public void Write(byte[]? text, bool keep)
     {
         if (keep && File.Exists(Local) && !File.Exists(Backup))
@@ -45,14 +45,14 @@ sealed class LvmFolder(string root)
         {
             FileReplacement.Write(Local, text, File.Exists(Local) ? File.GetUnixFileMode(Local) : FileReplacement.Readable, replace: true);
         }
-        // Taken back exactly, the copy says nothing new.
+        // The backup is redundant once the file has been restored exactly.
         if (!keep && File.Exists(Backup) && text is not null && File.ReadAllBytes(Backup).AsSpan().SequenceEqual(text))
         {
             File.Delete(Backup);
         }
     }
 
-    /// <param name="path">As a person gave it.</param>
+    /// <param name="path">The device path as the user specified it.</param>
     public static (IReadOnlyList<string> Names, IReadOnlyList<string> Stable) NamesOf(string path)
     {
         var given = Path.GetFullPath(path);
@@ -63,7 +63,7 @@ sealed class LvmFolder(string root)
 
     static IEnumerable<string> Folders() => Directory.Exists("/dev/disk") ? Directory.EnumerateDirectories("/dev/disk") : [];
 
-    /// <summary>Named after what the device says of itself, not after the order in which it was found.</summary>
+    /// <summary>Whether a name derives from the device's identity rather than from the order of discovery.</summary>
     static bool IsStable(string name) => name.Contains("/disk/by-id/", StringComparison.Ordinal) || name.StartsWith("/dev/mapper/", StringComparison.Ordinal);
 
     static string Target(string path) => File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;

@@ -2,10 +2,10 @@ using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <summary>A pool's LUNs as this host's lvm2 may know them.</summary>
+/// <summary>Collects the names and PV UUIDs by which this host's lvm2 may know a pool's LUNs.</summary>
 static class LvmLuns
 {
-    /// <param name="devices">Block devices, also an empty one.</param>
+    /// <param name="devices">Paths of block devices, which may still be empty.</param>
     /// <returns>Null where no lvm2 is installed that could open them.</returns>
     public static async Task<HostPlan?> PlanAsync(string[] devices, int? sectorSize)
     {
@@ -19,7 +19,9 @@ static class LvmLuns
         }
     }
 
-    /// <remarks>What is hidden from lvm2 may be what this host starts from: only devices of a storage domain, and disks without a label.</remarks>
+    /// <remarks>
+    /// Accepts only devices of a storage domain and disks without an LVM label: hiding any other PV could keep the host from booting.
+    /// </remarks>
     public static async Task<IReadOnlyList<HostLun>> LookAsync(string[] paths, int? sectorSize)
     {
         var (found, members, labels) = (new List<HostLun>(), new HashSet<string>(), new List<(string Path, string Pv)>());

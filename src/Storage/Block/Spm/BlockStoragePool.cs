@@ -10,7 +10,7 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>A pool on a volume group, as its SPM answers for it. Lives as long as the SPM's term.</summary>
+/// <summary>The SPM's request handlers for a pool on a volume group. An instance lasts for one term.</summary>
 sealed class BlockStoragePool : LeadingPool
 {
     static readonly TimeSpan WarningsLast = TimeSpan.FromSeconds(3);
@@ -85,7 +85,7 @@ sealed class BlockStoragePool : LeadingPool
 
     public override int VolumeCount => term.Volumes.Group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name));
 
-    /// <summary>Asked for every second, and costs a walk over all volumes.</summary>
+    /// <summary>Cached for 3 s, because it is polled every second and scans all volumes.</summary>
     public override IReadOnlyList<string> Warnings =>
         (warnings is { } last && clock.GetElapsedTime(last.At) < WarningsLast ? last
         : warnings = new(clock.GetTimestamp(), WarningsOf(term.Volumes.View()))).Texts;
@@ -118,7 +118,7 @@ sealed class BlockStoragePool : LeadingPool
     {
         try
         {
-            // R24: what is asked again gets the segments of now; the sizes are absolute, so the way of the first time gives them.
+            // R24: a repeated extend gets the current segments. Its size is absolute, so executing it again simply returns them.
             var reply = await Requests.AskAsync(
                 request.Request, OperationKind.Extend, id => extension.ExtendAsync(request, id), _ => extension.ExtendAsync(request, null));
             counters.Extended("done");
@@ -159,7 +159,7 @@ sealed class BlockStoragePool : LeadingPool
         return deleted;
     }
 
-    /// <summary>For people, who look often: reckoned anew only after a commit. What decides reckons for itself.</summary>
+    /// <summary>For status displays: cached until the next commit. Allocation decisions compute the space themselves.</summary>
     public override PoolSpace Space()
     {
         var (group, last) = (term.Volumes.Group, space);

@@ -3,13 +3,15 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>R6b: what a commit gives away and takes back, as the journal names it.</summary>
+/// <summary>R6b: builds the journal records for the extents that a commit allocates and frees.</summary>
 static class CommitRecords
 {
-    /// <summary>A record has two bytes for its length.</summary>
+    /// <summary>Keeps a record within its 16-bit length field.</summary>
     const int MaxRunsPerRecord = 1024;
 
-    /// <summary>Beside the runs of one record. Somebody's thousand tags are not worth a commit.</summary>
+    /// <summary>
+    /// The space for tags in a record, next to its runs. Larger tag sets are left out of the journal rather than failing the commit.
+    /// </summary>
     const int MaxTagBytes = 32 << 10;
 
     public static IEnumerable<JournalRecord> Of(VolumeGroupDraft draft)
@@ -38,7 +40,9 @@ static class CommitRecords
         }
     }
 
-    /// <summary>How many extents, from the first on, are where they were. A relocation frees the rest and grants it again.</summary>
+    /// <summary>
+    /// The number of leading extents that are unchanged. A relocation is recorded as freeing the rest and allocating it again.
+    /// </summary>
     static long Kept(LogicalVolume before, LogicalVolume after)
     {
         var kept = 0L;

@@ -2,15 +2,15 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>R11: somebody says that a machine is dead; what its activation map names is then free again.</summary>
+/// <summary>R11: handles an operator's confirmation that a host is dead, by clearing that host's activation map.</summary>
 /// <remarks>
-/// That its lease stopped proves that its node ended, not that its machine did: QEMU may still have writes on their way to extents that
-/// would be given to another volume. Only a person (or proven fencing) knows that, so the host's name is asked for and the deed is logged.
-/// A node of that name that comes back after all looks at its map once it has joined, and serves nothing that is not marked any more.
+/// An expired lease proves only that the node has stopped. QEMU may still be writing to extents that would be reallocated, and only an
+/// operator or verified fencing can rule that out. The operator must therefore give the host's name, and the action is logged. If the node
+/// does return, it rereads its map and stops serving the volumes whose entries are gone.
 /// </remarks>
 sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
 {
-    /// <param name="hosts">All that the person may mean.</param>
+    /// <param name="hosts">The hosts that match the operator's request; there must be exactly one.</param>
     public async Task<ConfirmDeadReply> ConfirmAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
         term.Fence.RefuseInterim();
@@ -40,7 +40,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
 
     async Task<ConfirmDeadReply> ClearAsync(KnownHost host)
     {
-        // A host id that was never used is asked about for its map alone: one that cannot be read counts as everything in use.
+        // Even a host id that was never used may need this: an unreadable map counts as listing every volume.
         var map = await ReadMapAsync(host);
         var cleared = map.Active().Select(entry => entry.Slot).ToList();
         var fenced = new FencedArea(term.Domain.Spm, term.Fence);
@@ -52,7 +52,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
             {
                 continue;
             }
-            // Read directly before the write: it may have come back since the table was filled, and its entries are then its own.
+            // Recheck the host id immediately before each write: the host may have rejoined, and its entries are then live.
             if (!await membership.IsStillAsync(host.View))
             {
                 throw Refusal.Conflict($"{host} has rejoined. No further changes were made; deactivate its volumes on that host.");
@@ -70,7 +70,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
             $"{host} was confirmed dead: " +
             $"{(cleared.Count > 0 ? $"slots {string.Join(", ", cleared)} are free again" : "it had no active volumes")}"
             + (repaired > 0 ? $", {repaired} unreadable parts of its activation map rewritten" : ""));
-        // R1: read after the last write returned; after the deadline another SPM may have read the old map.
+        // R1: check the fence after the last write. Past the deadline, another SPM may already have read the old map.
         return term.Fence.MayWrite()
             ? new ConfirmDeadReply(host.Id, host.Name, cleared, repaired)
             : throw Refusal.Unknown(

@@ -2,10 +2,12 @@ using OvirtSpm.Storage.Block.Spm.Devices;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>Makes a storage domain on an empty LUN: the volume group, its special volumes, the leases, our volume <c>spm</c>.</summary>
+/// <summary>
+/// Creates a storage domain on an empty LUN: the volume group, its special volumes, the leases and the <c>spm</c> volume.
+/// </summary>
 /// <remarks>
-/// The group is born tagged unready; replacing that tag in one commit is the last step, so a crash anywhere leaves something
-/// that nobody serves and that may be made again.
+/// The group is created with the unready tag, and a final commit replaces that tag. A crash before that commit leaves a group that no host
+/// serves, and that --wipe can replace.
 /// </remarks>
 sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string host)
 {
@@ -19,7 +21,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
             await RefuseWhenUsedAsync(options.Wait);
         }
         var uuids = (Vg: NewUuid(), Pv: NewUuid());
-        // What cannot be used is refused before the first byte is written anywhere.
+        // Validate the other devices before writing to any device.
         var others = await PrepareOthersAsync(options, uuids.Vg);
         var born = await VolumeGroupFormat.CreateAsync(lun.Metadata, new VgCreateOptions
         {
@@ -62,7 +64,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         return await PoolDomain.OpenAsync(lun);
     }
 
-    /// <remarks>With --wipe, too, a device of another volume group is refused: nothing here tells whether that is in use.</remarks>
+    /// <remarks>A device of another volume group is rejected even with --wipe, because that group may be in use.</remarks>
     async Task<List<(ILun Device, NewPhysicalVolume Made)>> PrepareOthersAsync(DomainOptions options, LvmUuid group)
     {
         if (options.Others.Count >= DomainLimits.MaximumDevices)
@@ -100,22 +102,24 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         return prepared;
     }
 
-    /// <summary>It is a device of that group, or was on its way into it.</summary>
+    /// <summary>Whether the device belongs to the group, or was being added to it.</summary>
     static async Task<bool> IsOfAsync(VolumeGroup group, ILun device, LvmUuid pv, DomainOptions options) =>
         group.PhysicalVolumes.Any(one => one.Uuid == pv)
         || (await NewPhysicalVolume.PrepareAsync(device.Metadata, group.Uuid, pv, options.ExtentSizeBytes, DomainLimits.MetadataAreaBytes, wipe: false)).Volume is not null;
 
-    /// <summary>--wipe says that the bytes may be lost, not that hosts at work may lose their leases under their guests.</summary>
+    /// <summary>
+    /// Fails if hosts are using a domain on the LUN: --wipe permits losing data, but not destroying the leases of running hosts.
+    /// </summary>
     async Task RefuseWhenUsedAsync(bool wait)
     {
         if ((await lun.ReadGroupAsync()).Group is not { } group || PoolTags.StateOf(group.Tags) != DomainState.Ready)
         {
-            return; // no domain that anybody could be serving
+            return; // without a ready domain, no host can be using the LUN
         }
         var error = DomainMetadata.TryParse(group.Tags, out var made, out _);
         if (error == DomainError.None && made!.BlockSize != lun.SectorSize)
         {
-            // With the wrong sector size no lease can be read: hosts at work would look like a domain that nobody can use.
+            // Leases cannot be read with the wrong sector size, so a domain in use would be mistaken for an unusable one.
             throw Refusal.Conflict(
                 $"{lun.Path}: nothing was wiped: the LUN holds domain {group.Name} with {made.BlockSize}-byte sectors; with a sector " +
                 $"size of {lun.SectorSize}, it cannot be checked for use. " +
@@ -130,12 +134,12 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         StorageDomain there;
         try
         {
-            // oVirt's domains, too: its hosts are seen by the host ids they hold.
+            // This includes oVirt domains, whose hosts are detected by the host ids that they hold.
             there = await StorageDomain.OpenAnyAsync(lun);
         }
         catch (Refusal)
         {
-            return; // no domain that anybody could be serving
+            return; // no host can be serving a domain that cannot be opened
         }
         await new DomainUse(there, clock).RefuseWhenUsedAsync("nothing was wiped", wait, CancellationToken.None);
     }
@@ -237,7 +241,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
             [DomainTag.Unready], [DomainTag.Ready, .. metadata.ToTags(), .. pool.ToTagsWithoutEpoch(), .. rules.ToTags()]);
         foreach (var (device, made) in others)
         {
-            // Behind the special volumes, which all lie on the first device.
+            // Add the other devices last, so that all special volumes are on the first device.
             ready = ready is EditOutcome.Done ? DeviceAddition.Add(draft, made, device.Path) : ready;
         }
         return ready;

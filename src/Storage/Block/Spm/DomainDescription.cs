@@ -2,7 +2,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>A domain as people and programs are told of it. Reads only.</summary>
+/// <summary>Builds the API description of a domain. Writes nothing.</summary>
 static class DomainDescription
 {
     public static async Task<DomainReply> DescribeAsync(DomainView view)

@@ -3,16 +3,16 @@ using OvirtSpm.VolumeOps;
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Discards one batch of free extents, so that a thin-provisioned array can reclaim them.</summary>
-/// <remarks>A late discard is a late write (R13).</remarks>
+/// <remarks>R13 applies, because a late discard destroys data just as a late write does.</remarks>
 sealed class FreeSpaceTrim(SpmTerm term, ScratchExtents scratch, IVolumeImager imager)
 {
     const long BatchBytes = 16L << 30;
     const int BatchRuns = 64;
 
-    /// <summary>A batch takes at most this part of the free space, so that guests can still be extended.</summary>
+    /// <summary>A batch takes at most the free space divided by this, so that guests' volumes can still be extended.</summary>
     const int Share = 4;
 
-    /// <param name="within">Only these extents, as far as they are free; in order. Null for all.</param>
+    /// <param name="within">Restricts the trim to the free parts of these runs, which must be sorted; null for all free extents.</param>
     public async Task<TrimReply> TrimAsync(TrimRequest request, IReadOnlyList<ExtentRun>? within = null)
     {
         if (request.Device < 0 || request.Extent < 0)

@@ -2,12 +2,12 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>The rule <c>--discard on</c>: trims the extents that a volume has lost.</summary>
+/// <summary>Implements <c>--discard on</c>: trims the extents that were freed from a volume.</summary>
 /// <remarks>This follows the commit that frees them, so that a failed or interrupted discard never blocks a deletion or a merge.</remarks>
 /// <param name="isOffline">The term ends with the request, so nothing can continue in the background.</param>
 sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline, TimeProvider clock, ILogger log)
 {
-    /// <summary>Well below the time that callers wait for a reply.</summary>
+    /// <summary>How long a request waits before the discard continues in the background; well below the clients' timeout.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     readonly SemaphoreSlim one = new(1);

@@ -1,9 +1,11 @@
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>Turns the guard against stock lvm2 on or off: one commit, in which every volume changes its words.</summary>
+/// <summary>
+/// Turns the guard against stock lvm2 on or off, in one commit that sets the system ID and rewrites every LV's status flags.
+/// </summary>
 static class GuardSetting
 {
-    /// <param name="strangers">R23: host ids that are held without a record of ours.</param>
+    /// <param name="strangers">R23: returns the host ids that are held without an ovirt-spm host record.</param>
     public static async Task<GuardReply> SetAsync(SpmTerm term, bool on, Func<Task<IReadOnlyList<HostHolder>>> strangers)
     {
         var (domain, what) = (term.Domain, $"the guard was not turned {(on ? "on" : "off")}");
@@ -14,7 +16,7 @@ static class GuardSetting
         }
         var id = DomainGuard.SystemIdOf(domain);
         var result = await term.Worker.SubmitAsync($"turn the guard {(on ? "on" : "off")}", draft =>
-            // What somebody said on purpose stays: vgchange --systemid of a host that works on the group with lvm2.
+            // Preserve a system ID that an operator has set with vgchange --systemid for a host that uses lvm2.
             draft.SystemId.Length > 0 && draft.SystemId != id
                 ? new EditOutcome.Refused($"the volume group has the system ID '{draft.SystemId}', which ovirt-spm did not set. If that system does not use the group, remove the ID there (vgchange --systemid \"\").")
                 : draft.SetSystemId(on ? id : ""));
@@ -23,7 +25,7 @@ static class GuardSetting
             : throw PoolRefusals.Of(result, what, term.Volumes.Group);
     }
 
-    /// <exception cref="Refusal">oVirt's hosts would not find the domain any more.</exception>
+    /// <exception cref="Refusal">The guard would hide the domain from oVirt hosts.</exception>
     public static void Check(StorageDomain domain, VolumeGroup group, bool on)
     {
         if (on && DomainGuard.SharedWithOvirt(domain, group) is { } shared)

@@ -70,7 +70,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         $"try to fence host id {host.Id}", $"{host} is not fenced",
         draft => draft.ReplaceVgTags(AttemptTags(draft.Tags, host.Id), [new FenceAttempts(host.Id, host.View.Generation, count).Tag]));
 
-    /// <summary>R39: each attempt may power-cycle the wrong machine.</summary>
+    /// <summary>R39: limits repeated attempts, because each may power-cycle the wrong machine.</summary>
     void RefuseRepetition(KnownHost host)
     {
         if (AttemptsOn(host) >= FenceAttempts.Limit)
@@ -84,7 +84,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
-    /// <summary>R38.</summary>
+    /// <summary>R38: fails unless the host id has expired and the host is unreachable or has lost its storage.</summary>
     async Task RefuseUnlessSilentAsync(KnownHost host, IHostFence fence)
     {
         var keeper = membership.Keeper!;
@@ -124,7 +124,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
 
     async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence)
     {
-        // R39: read before the power goes, so every boot found here is over afterwards.
+        // R39: read the map before the power-off, so that every boot found in it has ended afterwards.
         var (record, map) = (host.Record!, await StoredActivations.ReadAsync(term.Domain, host.Id));
         var boots = map.ForeignOwners(default).Where(owner => owner.MachineId == record.MachineId).Select(owner => owner.BootId)
             .Append(record.BootId).Distinct().Select(boot => new FencedBoot(host.Id, boot).Tag).ToList();
@@ -169,7 +169,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
-    /// <summary>R39: an agent may be set up for the wrong machine, or report what did not happen.</summary>
+    /// <summary>R39: verifies the power-off, because an agent may control the wrong machine or falsely report success.</summary>
     async Task RefuseSignsOfLifeAsync(KnownHost host, IHostFence fence)
     {
         var keeper = membership.Keeper!;

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>What a host's address says about it.</summary>
+/// <summary>The result of probing a host's network address.</summary>
 enum HostSign
 {
     Silent,
@@ -12,10 +12,10 @@ enum HostSign
     Answers,
 }
 
-/// <summary>Cuts a host off from the storage, for certain.</summary>
+/// <summary>Reliably cuts a host off from the storage.</summary>
 interface IHostFence
 {
-    /// <summary>Whether this host has the means to fence that one.</summary>
+    /// <summary>Whether fencing is configured for the given host.</summary>
     bool Covers(HostRecord host);
 
     /// <summary>Checks the configuration without changing the host's state.</summary>
@@ -25,10 +25,10 @@ interface IHostFence
     Task<HostSign> ProbeAsync(HostRecord host);
 
     /// <summary>Returns when no write of the host's current boot can be issued any more.</summary>
-    /// <exception cref="Refusal">That is not certain.</exception>
+    /// <exception cref="Refusal">The fencing could not be confirmed.</exception>
     Task FenceAsync(HostRecord host);
 
-    /// <summary>Lets the host return.</summary>
-    /// <exception cref="Refusal">It stays fenced.</exception>
+    /// <summary>Powers the host on again.</summary>
+    /// <exception cref="Refusal">The host remains fenced.</exception>
     Task UnfenceAsync(HostRecord host);
 }

@@ -5,18 +5,20 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>Answers what only reads, straight from the LUN: no lease, no write, whatever hosts are doing.</summary>
+/// <summary>
+/// Answers read-only requests directly from the LUN. It takes no lease and writes nothing, so it is safe while hosts are running.
+/// </summary>
 sealed class LunReader(ILun lun) : IStoragePool
 {
-    /// <summary>A commit takes milliseconds; one that takes longer is waited for by asking again.</summary>
+    /// <summary>How long and how often to poll for the end of a commit, which normally takes milliseconds.</summary>
     static readonly TimeSpan SettlingLimit = TimeSpan.FromSeconds(1), SettlingPause = TimeSpan.FromMilliseconds(10);
 
     readonly RequestHandlers handlers = HandlersOf(() => ViewAsync(lun), () => PoolDomain.OpenAsync(lun), () => lun);
 
-    /// <param name="view">The domain as it is now.</param>
-    /// <param name="pool">The same; refuses one that only oVirt may lead.</param>
-    /// <param name="lun">Where it lies; can be had also when no domain can be read there.</param>
-    /// <param name="events">The pool's history; null to open it in the pool.</param>
+    /// <param name="view">Reads the current state of the domain.</param>
+    /// <param name="pool">Opens the domain; fails if only oVirt may be its SPM.</param>
+    /// <param name="lun">Returns the LUN, even if it contains no readable domain.</param>
+    /// <param name="events">The event log; null to open it on first use.</param>
     public static RequestHandlers HandlersOf(Func<Task<DomainView>> view, Func<Task<PoolDomain>> pool, Func<ILun> lun, EventView? events = null) => new RequestHandlers()
         .On(async (GetDomainRequest _) => await DomainDescription.DescribeAsync(await view()))
         .On((CheckDomainRequest _) => DomainCheck.RunAsync(lun()))
@@ -61,23 +63,23 @@ sealed class LunReader(ILun lun) : IStoragePool
         return await DomainView.ReadAsync(domain, domain.Group);
     }
 
-    /// <summary>The group as it is now; a writer at work is waited out by reading again.</summary>
+    /// <summary>Reads the current volume group. A read that overlaps a commit is retried.</summary>
     /// <param name="only">The one volume that the caller is interested in; null for all.</param>
     public static async Task<DomainView> ViewAsync(PoolDomain domain, string? only = null) =>
         await ViewAsync(domain, await domain.ReadMetadataAsync(), only);
 
-    /// <summary>As <see cref="ViewAsync(PoolDomain, string)"/>, but only what every copy names: for serving volumes.</summary>
-    /// <remarks><code>
-    /// former SPM                      SPM of now                      this host
-    /// commit 46: header 1 hangs
-    ///                                 takes over from 45
-    /// header 1 (46) lands late
-    ///                                                                 reads 46 and serves by it
-    ///                                 header 2, above 46
-    ///                                 gives 46's extents to another
-    /// </code>What one header names may never have been committed; header 2 is written only while the lease holds (R2). A copy that cannot be
-    /// read at all is left out: the other one has to do then.</remarks>
-    /// <exception cref="Refusal">The copies go on naming different texts: an SPM ended in the middle of a commit, and another one settles it.</exception>
+    /// <summary>
+    /// Like <see cref="ViewAsync(PoolDomain, string)"/>, but returns only metadata that has reached every copy, as required for serving
+    /// volumes (R5).
+    /// </summary>
+    /// <remarks>
+    /// A text that only one header points to may never have been committed. For example, header 1 of commit 46 hangs, a new SPM takes over
+    /// from 45, and the header then lands. A host that served from 46 would use extents that the new SPM can allocate to another volume.
+    /// Header 2 is written only while the lease is held (R2). An unreadable copy is ignored.
+    /// </remarks>
+    /// <exception cref="Refusal">
+    /// The copies still disagree after the time limit: an SPM stopped in the middle of a commit, and the next SPM must resolve it.
+    /// </exception>
     public static async Task<DomainView> SettledViewAsync(PoolDomain domain, TimeProvider clock, string? only = null)
     {
         VolumeGroupRead? before = null;
@@ -90,7 +92,8 @@ sealed class LunReader(ILun lun) : IStoragePool
             }
             if (before?.Group is { } known && read.Group is { } now && known.Epoch == now.Epoch && known.Seqno < now.Seqno)
             {
-                // A busy SPM is hardly ever met between two commits. But it begins one only when the one before is on every copy.
+                // Under a busy SPM, the copies rarely agree. However, it starts a commit only after the previous one has reached every
+                // copy, so the earlier read is safe.
                 return await ViewAsync(domain, before, only);
             }
             before = read;
@@ -124,7 +127,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         }
         if (domain.MovedSince(group) is { } moved)
         {
-            // R23: the windows of this process point to where the special volumes were.
+            // R23: this process would still access the special volumes at their old offsets.
             throw Refusal.Damaged($"{domain.Lun.Path}: {moved}. Stop this node and run 'spm domain check --lun'.");
         }
         domain.Seen.Saw(group);
@@ -165,7 +168,7 @@ sealed class LunReader(ILun lun) : IStoragePool
     {
         if (domain is not PoolDomain pool)
         {
-            // R11: oVirt's hosts write no maps, so each that is in the domain may have any volume active.
+            // R11: oVirt hosts write no activation maps, so any host in the domain may have any volume active.
             var hosts = (await HostWatch.HeldAsync(domain)).Select(holder => $"{holder.Name}, possibly").ToList();
             return _ => hosts;
         }

@@ -2,7 +2,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>What did not happen in the pool, in words.</summary>
+/// <summary>Converts unsuccessful pool results into errors for the caller.</summary>
 static class PoolRefusals
 {
     /// <param name="what">What was not done, e.g. "volume X was not extended".</param>
@@ -24,7 +24,9 @@ static class PoolRefusals
         _ => throw new InvalidOperationException($"{result} is no refusal"),
     };
 
-    /// <summary>With what else is free, on devices that not both of this host and the one that asks see: it is not given.</summary>
+    /// <summary>
+    /// Describes the free space that cannot be allocated because this host or the requesting host does not see its device.
+    /// </summary>
     static string Elsewhere(EditOutcome.NoSpace none, VolumeGroup group) =>
         group.PhysicalVolumes.Length > 1 && group.FreeExtents - none.FreeExtents - none.KeptExtents is > 0 and var more
             ? $"; another {SizeText.Format(more * group.ExtentSizeBytes)} are on devices that this host cannot see, and cannot be used"

@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>One change somebody wants in the next commit.</summary>
-/// <param name="Apply">Pure: changes the draft and says how that went; a failed change leaves the draft as it was.
-/// May run twice, when the metadata had to be read again in between.</param>
-/// <param name="Records">What the journal is told in the same commit, if the change is part of it.</param>
+/// <summary>One change queued for the next commit.</summary>
+/// <param name="Apply">
+/// Edits the draft without I/O and returns the outcome; a failed edit must leave the draft unchanged. It runs a second time if the metadata
+/// has to be reread.
+/// </param>
+/// <param name="Records">The journal records to write with the commit, if the change is accepted.</param>
 sealed record PoolRequest(string What, Func<VolumeGroupDraft, EditOutcome> Apply, ImmutableArray<JournalRecord> Records)
 {
     readonly TaskCompletionSource<PoolResult> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);

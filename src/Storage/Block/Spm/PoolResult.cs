@@ -1,9 +1,9 @@
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>How one request ended. Exactly one of these kinds.</summary>
+/// <summary>The outcome of a <see cref="PoolRequest"/>.</summary>
 abstract record PoolResult
 {
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use in messages.</summary>
     public sealed override string ToString() => this switch
     {
         Done done => $"done in epoch {done.Epoch}",
@@ -13,15 +13,17 @@ abstract record PoolResult
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
-    /// <summary>The change is durable in both copies and was acknowledged under a deadline that still held (R1).</summary>
+    /// <summary>The change is durable in both copies and was acknowledged before the deadline (R1).</summary>
     public sealed record Done(EditOutcome Edit, VolumeGroup Group, ulong Epoch) : PoolResult;
 
     /// <summary>The change was refused before anything was written.</summary>
     public sealed record Refused(EditOutcome Edit) : PoolResult;
 
-    /// <summary>No byte of it was issued.</summary>
+    /// <summary>No metadata header was written, so the change was not committed.</summary>
     public sealed record NotIssued(string Why) : PoolResult;
 
-    /// <summary>Bytes were issued and not proven durable: it may appear, or not. Nobody is told "done" or "failed" (R1, R24).</summary>
+    /// <summary>
+    /// Writes were issued but not confirmed, so the change may still take effect. It must be reported as neither done nor failed (R1, R24).
+    /// </summary>
     public sealed record Unknown(string Why) : PoolResult;
 }

@@ -2,35 +2,35 @@ using System.Threading.Channels;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>The one writer of the volume group. Everything queued goes into one commit; each request gets its own outcome.</summary>
+/// <summary>The only writer of the volume group metadata. It batches queued requests into one commit; each gets its own outcome.</summary>
 /// <remarks>
-/// Group commit: while a commit is on its way to the storage, requests gather; the next commit takes them all.
-/// A thousand extends cost one text. R2: the loop awaits its commit, so one metadata write is in flight at most. R6: in between it looks at
-/// both headers once a second, because a queued write of a former SPM may land at any time.
+/// Requests that arrive during a commit share the next one, so a thousand extends cost one metadata text. R2: the loop awaits each commit,
+/// so at most one metadata write is in flight. R6: between commits, it checks both headers once a second (a scrub), because a former SPM's
+/// late write may land at any time.
 /// </remarks>
-/// <param name="isSeen">Physical volumes this host sees: only their extents are given. Null: all.</param>
-/// <param name="journal">Null where nobody would roll anything forward: a group that is measured, or one in memory.</param>
+/// <param name="isSeen">Restricts allocation to the physical volumes that this host can see; null for no restriction.</param>
+/// <param name="journal">Null if no recovery is needed, as for a benchmark or an in-memory group.</param>
 sealed class PoolWorker(
     MetadataStore store, PoolFence fence, TimeProvider clock, PoolCounters counters, SeenMetadata? seen = null, OperationJournal? journal = null,
     Func<PhysicalVolume, bool>? isSeen = null)
 {
     static readonly TimeSpan ScrubInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>R27: the lease is read again with the next scrub after this long. Each commit reads it anyway (R25).</summary>
+    /// <summary>R27: the minimum interval at which scrubs reread the lease. Commits make their own check (R25, R34).</summary>
     public TimeSpan ConfirmInterval { get; init; } = ScrubInterval;
 
-    /// <summary>More than this in one commit would let a flood delay the answers of those who came first.</summary>
+    /// <summary>Limits the batch size, so that a flood of requests does not delay the earliest ones.</summary>
     const int MaxRequestsPerCommit = 1024;
 
-    /// <summary>Null stands for a look at the headers.</summary>
+    /// <summary>A null item requests a scrub.</summary>
     readonly Channel<PoolRequest?> queue = Queues.Create<PoolRequest?>();
     volatile bool scrubQueued;
     long? confirmed;
 
-    /// <summary>What was last committed and acknowledged.</summary>
+    /// <summary>The metadata of the last acknowledged commit.</summary>
     public VolumeGroup Current => store.Current;
 
-    /// <param name="records">R24: for the journal, in the same flush; void unless the change takes effect.</param>
+    /// <param name="records">R24: journal records to write with the commit. They are void unless the change takes effect.</param>
     public Task<PoolResult> SubmitAsync(
         string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
         SubmitAsync(new PoolRequest(what, apply, [.. records]));
@@ -44,7 +44,7 @@ sealed class PoolWorker(
         return await request.Answer;
     }
 
-    /// <summary>No further requests; those already queued are still served.</summary>
+    /// <summary>Rejects further requests; those already queued are still served.</summary>
     public void StopAccepting() => queue.Writer.TryComplete();
 
     /// <summary>Runs until the queue is closed and empty, or the fence closes.</summary>
@@ -63,7 +63,7 @@ sealed class PoolWorker(
         }
         if (journal is not null && fence.ClosedBecause is null)
         {
-            // C8: whoever follows must not find open what has ended.
+            // C8: write the pending records, so that the next SPM does not find completed operations open.
             using var entry = fence.Enter();
             try
             {
@@ -140,7 +140,8 @@ sealed class PoolWorker(
                 catch (Exception broken)
                 {
                     Defects.Note(broken, "a commit");
-                    // R6: what reached the storage is not known; no further write in this epoch. Whoever has an answer already keeps it.
+                    // R6: it is unknown which writes reached the storage, so this epoch writes no more. Requests that were already answered
+                    // keep their result.
                     Doubt();
                     fence.Close($"a commit failed: {broken.Message}");
                     batch.ForEach(request => request.Complete(new PoolResult.Unknown(broken.Message)));
@@ -154,7 +155,7 @@ sealed class PoolWorker(
         }
         finally
         {
-            // However it ends, everybody who asked gets an answer: a caller that waits for ever holds locks of its own.
+            // Answer every queued request, however the loop exits: a caller that waited forever would never release its locks.
             queue.Writer.TryComplete();
             while (queue.Reader.TryRead(out var late))
             {
@@ -171,7 +172,7 @@ sealed class PoolWorker(
             {
                 return;
             }
-            // R27: the leader sector, too. A version that a stalled rival wrote back is put right, somebody else's name ends the term.
+            // R27: check the lease, too. An older version that a stalled host wrote back is repaired; another owner ends the term.
             if (confirmed is not { } before || clock.GetElapsedTime(before) >= ConfirmInterval)
             {
                 confirmed = clock.GetTimestamp();
@@ -187,11 +188,14 @@ sealed class PoolWorker(
         }
         catch (IOException)
         {
-            // A read that failed says nothing about the metadata; the next one comes in a second, and the renewals judge the storage.
+            // A failed read does not imply bad metadata. The next scrub retries, and lease renewal detects a storage failure.
         }
     }
 
-    /// <summary>R6, R22: somebody else wrote, nothing of ours is on its way. Restores, adopts, or ends the term.</summary>
+    /// <summary>
+    /// R6, R22: handles a stale or foreign write by restoring this SPM's text, adopting the foreign one, or ending the term. No write of
+    /// this SPM is in flight.
+    /// </summary>
     /// <returns>False when the term is over.</returns>
     async Task<bool> SettleAsync(string found)
     {
@@ -268,7 +272,7 @@ sealed class PoolWorker(
             {
                 var records = accepted.SelectMany(a => a.Request.Records.Where(record => record is not JournalRecord.Answered)).ToList();
                 journal?.Later(records);
-                // Nothing of the group changes with the first step of what begins so, and that step may come only when this is durable.
+                // An operation that begins without a metadata change may take its first step only after its journal record is durable.
                 if (journal is not null && records.Exists(record => record is JournalRecord.Begun) && !await journal.AppendAsync(fence))
                 {
                     journal.Withdraw(records);
@@ -282,7 +286,7 @@ sealed class PoolWorker(
                     Answer(accepted, _ => new PoolResult.Unknown(deposed));
                     return;
                 }
-                // R1: "it is so already" is an acknowledgement, too; after the deadline another host may have changed it.
+                // R1: "already in effect" is an acknowledgement, too. After the deadline, another SPM may have changed the metadata.
                 Answer(accepted, edit => fence.MayWrite()
                     ? new PoolResult.Done(edit, store.Current, fence.Epoch)
                     : new PoolResult.NotIssued(fence.ClosedBecause ?? "the deadline passed"));
@@ -300,8 +304,8 @@ sealed class PoolWorker(
                     Answer(accepted, edit => new PoolResult.Done(edit, done.Group, fence.Epoch));
                     return;
                 case CommitOutcome.ForeignWrite foreign when attempt == 1:
-                    // R22: somebody else wrote. Nothing of ours was issued; look, count, adopt what keeps every
-                    // segment we acknowledged, and apply the same requests to what is there now.
+                    // R22: another writer changed the metadata, and this commit wrote no header. Restore the metadata, or adopt it if it
+                    // keeps every acknowledged segment, and then apply the same requests again.
                     if (!await SettleAsync(foreign.Found))
                     {
                         Answer(accepted, _ => new PoolResult.NotIssued(fence.ClosedBecause!));
@@ -314,11 +318,11 @@ sealed class PoolWorker(
                     Answer(accepted, _ => new PoolResult.NotIssued(fence.ClosedBecause!));
                     return;
                 case CommitOutcome.NotIssued not:
-                    // A text that does not fit or would be refused by lvm2 ends these requests, not the term.
+                    // A text that is too large, or that lvm2 would reject, fails these requests but does not end the term.
                     Answer(accepted, _ => new PoolResult.NotIssued(not.Reason));
                     return;
                 case CommitOutcome.Unknown unknown:
-                    // R1, R6: the outcome is unknown, nobody is told "done", and this epoch writes no more.
+                    // R1, R6: the outcome is unknown, so nothing is acknowledged and this epoch writes no more.
                     Doubt();
                     fence.Close(unknown.Reason);
                     Answer(accepted, _ => new PoolResult.Unknown(unknown.Reason));
@@ -341,12 +345,12 @@ sealed class PoolWorker(
             catch (Exception broken)
             {
                 Defects.Note(broken, "a metadata change");
-                // A change that cannot even be computed is its asker's trouble, not that of everybody in the batch.
+                // An exception in one edit fails only that request, not the whole batch.
                 edit = new EditOutcome.Refused($"the change cannot be made: {broken.Message}");
             }
             if (edit is EditOutcome.Done or EditOutcome.AlreadyThere)
             {
-                // "Already there" may rest on a change of the same batch: it is answered by the same commit.
+                // "Already there" may depend on another change in this batch, so its reply also waits for the commit.
                 accepted.Add((request, edit));
                 changed |= edit is EditOutcome.Done;
             }

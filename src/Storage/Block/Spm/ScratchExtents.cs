@@ -8,10 +8,10 @@ namespace OvirtSpm.Storage.Block.Spm;
 sealed class ScratchExtents(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, VolumeRemoval removal, IChoice choice, TimeProvider clock, string host)
 {
-    /// <param name="what">What is not done on failure.</param>
+    /// <param name="what">The start of the error message, such as "nothing was trimmed".</param>
     /// <param name="choose">Runs in the commit. If it chooses no extents, nothing else happens.</param>
     /// <param name="keep">An edit that takes the extents over and removes the temporary volume, whose name it is given.</param>
-    /// <param name="tag">For the temporary volume.</param>
+    /// <param name="tag">An additional tag for the temporary volume.</param>
     public async Task UseAsync(
         string what, Func<VolumeGroupDraft, IReadOnlyList<ExtentRun>> choose, Func<IReadOnlyList<SegmentReply>, Task> write,
         Func<VolumeGroupDraft, string, EditOutcome>? keep = null, string? tag = null)

@@ -1,14 +1,16 @@
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>Who gets the last extents, and how much may be promised altogether. The rules are tags of the group: one truth for every SPM.</summary>
+/// <summary>
+/// Enforces the reserve and the over-commit limit. Both are stored as volume group tags, so every SPM applies the same values.
+/// </summary>
 sealed class SpaceRules(VolumeTable volumes)
 {
     readonly Dictionary<Guid, (long Bytes, Guid Parent)> underWay = [];
 
-    /// <summary>Judged in the commit itself, where everybody's requests meet one after the other.</summary>
-    /// <remarks>A check before it would let two requests through for the same extents.</remarks>
-    /// <param name="extents">The volume's size when it is done; absolute.</param>
-    /// <returns>Null when there is space for it.</returns>
+    /// <summary>Refuses an allocation that would use reserved space. Call it within the commit, where requests are serialized.</summary>
+    /// <remarks>An earlier check alone could admit two requests for the same free space.</remarks>
+    /// <param name="extents">The volume's total size after the allocation.</param>
+    /// <returns>Null if the reserve permits the allocation.</returns>
     public static EditOutcome? Refuse(VolumeGroupDraft draft, string name, long extents, SpaceUse use)
     {
         var more = extents - (draft.Find(name)?.ExtentCount ?? 0);
@@ -30,13 +32,13 @@ sealed class SpaceRules(VolumeTable volumes)
     static long FloorExtents(VolumeGroupDraft draft, SpaceUse use) =>
         PoolSpace.Floor(use, SizeBytes(draft.From), SpaceTags.Parse(draft.Tags), draft.From.ExtentSizeBytes) / draft.From.ExtentSizeBytes;
 
-    /// <summary>All that volumes can have.</summary>
+    /// <summary>The size of the volume group without its special volumes.</summary>
     public static long SizeBytes(VolumeGroup group) =>
         (group.TotalExtents - SpecialVolumes.InCreationOrder.Sum(special => group.Find(special.Name)?.ExtentCount ?? 0)) * group.ExtentSizeBytes;
 
     public static PoolSpace Of(DomainView view) => Of(view.Group, view.Domain.Devices, PromisedBytes(view, new Dictionary<Guid, (long, Guid)>()));
 
-    /// <summary>Free is what can be given: extents of a device that this host does not see are nobody's to take here.</summary>
+    /// <summary>Counts only allocatable extents as free, which excludes those on devices that this host cannot see.</summary>
     public static PoolSpace Of(VolumeGroup group, DomainDevices devices, long promisedBytes = 0)
     {
         var given = devices.FreeExtents(group);
@@ -46,10 +48,12 @@ sealed class SpaceRules(VolumeTable volumes)
         };
     }
 
-    /// <summary>Says that a volume may come to need so much, from now on; held until the volume itself shows it.</summary>
-    /// <param name="volume">Worked on by one verb at a time.</param>
-    /// <param name="bytes">What it may need at most, absolute.</param>
-    /// <param name="parent">A volume that gets read-only by it, and needs no more than it has; empty for none.</param>
+    /// <summary>
+    /// Counts a volume's future size against the over-commit limit. Dispose of the result once the metadata reflects that size.
+    /// </summary>
+    /// <param name="volume">The volume, which may have only one promise at a time.</param>
+    /// <param name="bytes">The maximum total size that the volume may need.</param>
+    /// <param name="parent">A volume that becomes read-only as a result, and so stops growing; empty for none.</param>
     /// <param name="what">What is not done, e.g. "volume X was not created".</param>
     /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
     public IDisposable Promise(Guid volume, long bytes, Guid parent, string what)
@@ -77,8 +81,10 @@ sealed class SpaceRules(VolumeTable volumes)
         return promise;
     }
 
-    /// <summary>A volume that others are made from needs what it has, one that is written what it can become.</summary>
-    /// <remarks>Not the sum of virtual sizes: a thin volume may need a tenth more than its disk.</remarks>
+    /// <summary>
+    /// Sums the allocated sizes of parents, templates and volumes being deleted, and the maximum sizes of all other volumes.
+    /// </summary>
+    /// <remarks>This is not the sum of the virtual sizes: a thin volume may need 10% more than its virtual size.</remarks>
     static long PromisedBytes(DomainView view, IReadOnlyDictionary<Guid, (long Bytes, Guid Parent)> underWay)
     {
         var parents = view.Volumes.Select(volume => volume.Parent).Concat(underWay.Values.Select(one => one.Parent)).ToHashSet();

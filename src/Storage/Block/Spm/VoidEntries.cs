@@ -6,7 +6,7 @@ sealed class VoidEntries(SpmTerm term, Membership membership)
     /// <summary>Whether a host's map has entries that are still valid, or cannot be read.</summary>
     public async Task<bool> HasOthersAsync(int host) => !(await ActivationMaps.ReadAllAsync(term.Domain)).Of(host).IsIdle;
 
-    /// <summary>The caller holds that host id, so no node writes the map meanwhile.</summary>
+    /// <summary>Clears the entries of fenced boots. The caller must hold that host id, so that no node writes the map meanwhile.</summary>
     public async Task ClearAsync(int host)
     {
         var map = await StoredActivations.ReadAsync(term.Domain, host);

@@ -6,23 +6,22 @@ namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Creates a volume: LV marked INITIALIZING → image → volume lease → slot → final tags.</summary>
 /// <remarks>
-/// A crash anywhere leaves an LV tagged INITIALIZING, an open operation in the journal and nothing else that counts: the next SPM takes it back.
-/// The LV carries its slot's tag from the start: the slot is then taken for every later SPM, and this host's activation-map entry
-/// for it keeps a successor from giving the extents away while a write of ours may still be on its way (R13). oVirt counts these tags, too;
-/// it does not read the journal, which also names the operation.
+/// A crash leaves an LV tagged INITIALIZING and an open operation in the journal, which the next SPM rolls back. The LV has its slot tag
+/// from the first commit, which reserves the slot for every later SPM and for oVirt, which does not read the journal. This host's
+/// activation map entry for the slot keeps a successor from reallocating the extents while a write may be in flight (R13).
 /// </remarks>
 sealed class VolumeCreation(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, IVolumeImager imager, VolumeRemoval removal, VolumeGroupWork work, GrowthPolicy policy,
     IChoice choice, TimeProvider clock, string host)
 {
-    /// <summary>The largest sector of a device: the end of a disk from outside need not be on one.</summary>
+    /// <summary>The largest sector size. Zeroing is aligned to it, because an imported disk may end within a sector.</summary>
     const long ZeroUnit = 4096;
 
     readonly HashSet<Guid> underWay = [];
     readonly Lock guard = new();
 
-    /// <param name="outside">What it is filled from, if that comes from outside the pool.</param>
-    /// <param name="stop">Takes it back, as long as it is not filled.</param>
+    /// <param name="outside">The source of the contents, if they come from outside the pool.</param>
+    /// <param name="stop">Cancels and rolls back the creation until the contents have been written.</param>
     /// <param name="amend">As in <see cref="OvirtSpm.VolumeOps.Live.CreateMarked"/>.</param>
     public async Task<VolumeInfo> CreateAsync(
         CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
@@ -40,7 +39,7 @@ sealed class VolumeCreation(
             await AlreadyThereAsync(wanted, isCopy: outside is null) ?? await CreateAsync(wanted, origin, id, new Filling(progress ?? new Progress<double>(), stop)));
     }
 
-    /// <exception cref="Refusal">Only a domain on files can do it.</exception>
+    /// <exception cref="Refusal">The request uses an option that block domains do not support.</exception>
     public static void RefuseUnsupported(CreateVolumeRequest request)
     {
         if (request.Adopt is { } file)
@@ -55,7 +54,7 @@ sealed class VolumeCreation(
         }
     }
 
-    /// <summary>A volume of another domain, as it is there.</summary>
+    /// <summary>Creates the copy of a volume that is being moved from another domain, with the same UUID and properties.</summary>
     public Task<VolumeInfo> ReceiveAsync(ImageOrigin.Arrival arrival, CancellationToken stop)
     {
         var slot = arrival.Volume.Slot;
@@ -77,7 +76,7 @@ sealed class VolumeCreation(
         try
         {
             var there = await create();
-            Fenced(wanted); // R1: what is said rests on a term that still lasts
+            Fenced(wanted); // R1: acknowledge only while the term is valid
             return there;
         }
         finally
@@ -89,7 +88,7 @@ sealed class VolumeCreation(
         }
     }
 
-    /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
+    /// <param name="isCopy">The request determines the initial contents. Otherwise, an existing volume cannot be assumed to match.</param>
     async Task<VolumeInfo?> AlreadyThereAsync(VolumeSpec wanted, bool isCopy)
     {
         if (term.Volumes.Find(wanted.Uuid) is not { } there)
@@ -103,7 +102,7 @@ sealed class VolumeCreation(
         }
         if (there.Tags.Removal != RemovalMark.None)
         {
-            // "It is there already" would be the acknowledgement of a volume that is gone a moment later.
+            // Do not acknowledge a volume that is about to disappear.
             throw Refusal.Conflict($"volume {wanted.Uuid} exists and is being deleted; try again when the deletion has finished.");
         }
         return wanted.Accept(there, isCopy);
@@ -128,9 +127,9 @@ sealed class VolumeCreation(
         }
         finally
         {
-            // What has not ended by now is the recovery's: this SPM's or the next one's.
+            // If the operation is still open, recovery finishes it, in this term or the next.
             term.Journal.Leave(operation);
-            // Also when tidying up failed: the slot would be lost to this term, and the domain has only so many.
+            // Release the slot even if the cleanup failed; slots are limited, and it would stay reserved for the whole term.
             term.Volumes.ReleaseSlot(slot);
         }
     }
@@ -153,7 +152,7 @@ sealed class VolumeCreation(
             await term.Volumes.RefreshSlotAsync(slot);
             if (origin is ImageOrigin.On { Parent.Slot.Role: VolumeRole.Leaf } on)
             {
-                // Before the child is one: whoever reads slots only, as oVirt does, never sees a leaf that has children.
+                // Update the parent before completing the child, so that oVirt, which reads the slots, never sees a leaf with children.
                 await work.WriteSlotAsync(on.Parent, below => below with { Role = VolumeRole.Internal });
             }
             await CommitTagsAsync(wanted, (origin as ImageOrigin.Arrival)?.From, slot, operation);
@@ -173,7 +172,7 @@ sealed class VolumeCreation(
         }
     }
 
-    /// <summary>What arrives keeps all that is said of it; ILLEGAL is how oVirt says that it is not to be used yet.</summary>
+    /// <summary>A moved volume keeps its slot's fields, but is marked ILLEGAL, oVirt's state for a volume that must not be used.</summary>
     VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin) => origin is ImageOrigin.Arrival { Volume.Slot: var there }
         ? there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }
         : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow());
@@ -183,14 +182,14 @@ sealed class VolumeCreation(
         var extent = term.Volumes.Group.ExtentSizeBytes;
         if (origin is ImageOrigin.Arrival arrival)
         {
-            // A file of a pool on files may end anywhere.
+            // A volume from a file domain need not be a whole number of extents.
             return CowSizes.RoundUp(arrival.Volume.AllocatedBytes, extent);
         }
         if (wanted.Format == VolumeFormat.Raw)
         {
             return CowSizes.RawBytes(wanted.CapacityBytes, extent);
         }
-        // It grows while it is filled. What can surely not be had is refused before an hour of copying.
+        // The volume grows as it is filled. Fail before a long copy if the contents are known not to fit.
         if (await MeasureAsync(origin, stop) is { } content)
         {
             RefuseWithoutSpace(wanted, CowSizes.RoundUp(Math.Min(content, wanted.MaximumBytes(extent)), extent) / extent);
@@ -198,7 +197,9 @@ sealed class VolumeCreation(
         return (policy with { ExtentBytes = extent }).Initial(wanted.CapacityBytes);
     }
 
-    /// <returns>Null where only reading tells: of a raw image all that was ever written counts, zeros included.</returns>
+    /// <returns>
+    /// The size of the contents; null if unknown. A raw image is not measured, because its written zeros would count as data.
+    /// </returns>
     async Task<long?> MeasureAsync(ImageOrigin origin, CancellationToken stop) => origin switch
     {
         ImageOrigin.CopyOf { Chain: var chain } when chain.All(layer => layer.Slot!.Format == VolumeFormat.Cow) =>
@@ -254,7 +255,7 @@ sealed class VolumeCreation(
                 break;
             case (ImageOrigin.Arrival arrival, _):
                 await arrival.Fill(segments, filling.Stop);
-                // The other pool may have let any guest write any header.
+                // Validate the image, because a guest in the source domain may have written an arbitrary header.
                 await imager.Content.CheckAsync([new ImageLayer(wanted.Name, wanted.Format, arrival.Volume.AllocatedBytes, segments, arrival.Volume.Slot.HasParent)]);
                 break;
             case (_, VolumeFormat.Cow):
@@ -266,8 +267,8 @@ sealed class VolumeCreation(
         }
     }
 
-    /// <summary>Ready to be written from its start.</summary>
-    /// <param name="comingBytes">What lies behind is copied by nobody, and has to read as zeros.</param>
+    /// <summary>Prepares the new volume as the target of a copy.</summary>
+    /// <param name="comingBytes">The size of the source. The rest of the volume is not copied and must read as zeros.</param>
     async Task<ImageLayer> TargetAsync(VolumeSpec wanted, IReadOnlyList<SegmentReply> segments, long comingBytes)
     {
         if (wanted.Format == VolumeFormat.Cow)
@@ -279,7 +280,7 @@ sealed class VolumeCreation(
         return new ImageLayer(wanted.Name, VolumeFormat.Raw, wanted.CapacityBytes, segments, HasParent: false);
     }
 
-    /// <summary>What a thin image needs is known only when it has come: extent by extent, as for a guest.</summary>
+    /// <summary>Fills the volume. A thin volume is extended on demand, because its final size is not known in advance.</summary>
     async Task GrowingAsync(VolumeSpec wanted, ImageLayer empty, Func<ImageLayer, GrowLayer?, Task> fill)
     {
         if (wanted.Format == VolumeFormat.Raw)
@@ -306,7 +307,7 @@ sealed class VolumeCreation(
         }
         catch (Refusal) when (refused is not null)
         {
-            // The tool knows only that a write failed.
+            // Report the reason for the failed extend; the image tool sees only a write error.
             throw refused;
         }
     }
@@ -331,7 +332,7 @@ sealed class VolumeCreation(
         }
     }
 
-    /// <summary>R13: between commits the fence is asked before every write to the special volumes, too.</summary>
+    /// <summary>R13: checks the fence between commits, as required before writing to the special volumes.</summary>
     void Fenced(VolumeSpec wanted)
     {
         if (!term.Fence.MayWrite())
@@ -342,6 +343,6 @@ sealed class VolumeCreation(
         }
     }
 
-    /// <summary>Whom to tell how far it is, and who may end it.</summary>
+    /// <summary>The progress callback and cancellation token for writing the contents.</summary>
     sealed record Filling(IProgress<double> Progress, CancellationToken Stop);
 }

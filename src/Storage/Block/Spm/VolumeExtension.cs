@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>Makes a volume larger: one request among others in the next commit.</summary>
+/// <summary>Extends volumes. Each extend is batched with other requests into the next commit.</summary>
 /// <param name="writerOf">Names a host that has the volume active for writing, other than the given one.</param>
 sealed class VolumeExtension(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, IVolumeImager imager, Func<VolumeInfo, int, Task<string?>> writerOf)
@@ -14,12 +14,12 @@ sealed class VolumeExtension(
     readonly SemaphoreSlim raws = new(1);
     volatile Spare? spare;
 
-    /// <param name="id">R24: who asks; null when the caller counts none, or was answered before.</param>
+    /// <param name="id">R24: the request id; null if the caller sent none, or the request was answered before.</param>
     public async Task<ExtendVolumeReply> ExtendAsync(ExtendVolumeRequest request, RequestId? id = null)
     {
         if (request.Epoch > term.Fence.Epoch)
         {
-            // The asking host has seen a newer SPM than this one: whatever this one commits must not reach a guest.
+            // R28: the requesting host has seen a newer SPM, so extents from this one must not reach a guest.
             throw Refusal.NotLeader(
                 $"host {request.HostId} has seen epoch {request.Epoch}, but this SPM has epoch {term.Fence.Epoch}: " +
                 "send the request to the newer SPM.");
@@ -40,14 +40,15 @@ sealed class VolumeExtension(
             term.Fence.RefuseInterim();
             return await ExtendRawAsync(volume.Uuid, request.SizeBytes, extent, id);
         }
-        // Only the host that has it active can load the new extents into the live table, and the SPM sends hosts no messages.
+        // Only the host that has the volume active can load the new extents, and the SPM does not notify hosts of an extend.
         if (request.HostId is null && await writerOf(volume, Nobody) is { } writer)
         {
             throw Refusal.Conflict(
                 $"volume {volume.Name} is active for writing on {writer}; " +
                 "extend it on that node, which also makes the space available to its guest.");
         }
-        // Extents that its host cannot reach would hold up its guest. A new device is the emptiest, so they would be given first.
+        // Allocate only on devices that the guest's host can see, or the guest would stall. The allocator would otherwise prefer a newly
+        // added device, because it is the emptiest.
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
         var use = await IsCopiedToAsync(volume) ? SpaceUse.Maintenance : isOnDemand ? SpaceUse.Guest : SpaceUse.Person;
         var reply = await CommitAsync(
@@ -75,10 +76,10 @@ sealed class VolumeExtension(
         }
     }
 
-    /// <summary>Told how many bytes a running guest has got, for the forecast of free space.</summary>
+    /// <summary>Called with the bytes allocated to a running guest, for the free space forecast.</summary>
     public Action<long> GaveToGuest { get; init; } = _ => { };
 
-    /// <summary>What can be said before anything is taken or written.</summary>
+    /// <summary>Validates an extend without acquiring or writing anything.</summary>
     /// <param name="isOnDemand">The image needs the space, so it may exceed the nominal size (R45).</param>
     /// <returns>The volume's slot.</returns>
     public static VolumeSlot Check(VolumeInfo volume, long size, long extent, bool isOnDemand = false)
@@ -93,7 +94,8 @@ sealed class VolumeExtension(
         }
         if (slot.Format == VolumeFormat.Raw && volume.Has(VolumeProblemKind.SizeMismatch))
         {
-            // Up to its capacity it counts as written: extents given to it there would show what somebody else left in them.
+            // The LV is smaller than its capacity. New extents below the capacity are not zeroed, and would expose another volume's old
+            // data.
             throw Refusal.Conflict($"volume {volume.Name} cannot be extended: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
         if (slot.Format == VolumeFormat.Cow && isOnDemand && DomainView.LimitBytes(volume, extent) is var limit && size > limit)
@@ -116,8 +118,11 @@ sealed class VolumeExtension(
         return slot;
     }
 
-    /// <summary>The LV, zeros, then the capacity: a crash in between leaves an LV larger than the disk, and asking again zeroes it anew.</summary>
-    /// <remarks>One at a time and never down: of two extends at once the smaller one may come here last.</remarks>
+    /// <summary>
+    /// Extends the LV, zeroes the new extents, and then raises the capacity. A crash in between leaves an LV larger than the disk, and a
+    /// retry zeroes the excess again.
+    /// </summary>
+    /// <remarks>Raw extends are serialized and never lower the capacity, because the smaller of two concurrent ones may run last.</remarks>
     async Task<ExtendVolumeReply> ExtendRawAsync(Guid uuid, long size, long extent, RequestId? id)
     {
         await raws.WaitAsync();
@@ -135,7 +140,7 @@ sealed class VolumeExtension(
         }
     }
 
-    /// <summary>An extend that a former SPM began, or this one gave up: goes on from what the slot says.</summary>
+    /// <summary>Resumes an extend that this or a former SPM left open, from the capacity in the slot.</summary>
     public async Task ResumeRawAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
         await raws.WaitAsync();
@@ -155,13 +160,12 @@ sealed class VolumeExtension(
         var number = volume.Tags.Slot!.Value;
         await using var hold = await SlotHold.TryTakeAsync(maps, number, generation)
             ?? throw Refusal.Conflict($"raw volume {volume.Name} is in use on the SPM's host; deactivate it first, since new extents are zeroed before a guest sees them.");
-        // R10: after our own entry, so that of an activation at the same time and this one at most one goes on.
+        // R10: check after writing this host's entry, so that this extend and a concurrent activation cannot both proceed.
         if (await writerOf(volume, maps.HostId) is { } writer)
         {
             throw Refusal.Conflict($"raw volume {volume.Name} is active for writing on {writer}; deactivate it first, since new extents are zeroed before a guest sees them.");
         }
-        // Read again under our entry: nobody activates or removes it now without seeing us. Memory may be older than the LUN, and what a
-        // guest has written since must not be zeroed.
+        // Reread the slot now that the map entry excludes writers and deletion. With a stale capacity, guest data would be zeroed.
         await term.Volumes.RefreshSlotAsync(number);
         volume = term.Volumes.Find($"{volume.Uuid}");
         var slot = Check(volume, after, extent);
@@ -209,38 +213,40 @@ sealed class VolumeExtension(
         }
         catch (Exception failed) when (failed is Refusal or IOException && term.Fence.MayWrite())
         {
-            // R24: the caller is told that it did not happen, so it must not happen later. The extents stay, behind the capacity.
+            // R24: the caller gets a failure, so recovery must not complete the extend. The extents stay allocated beyond the capacity.
             EndLater(operation, OperationOutcome.Undone);
             throw;
         }
         catch (Refusal failed) when (failed.Code == RefusalCode.NotLeader)
         {
-            // R24: bytes were issued; the next SPM goes on.
+            // R24: the outcome is unknown, because the next SPM resumes the extend.
             throw Refusal.Unknown(
                 $"volume {volume.Name} has its new extents, but this host stopped being SPM while they were being zeroed. " +
                 "The next SPM will complete the extension. It is safe to retry.");
         }
-        // R13: between commits the fence is asked before every write to the special volumes, too.
-        // What was written there meanwhile, another name for one, stays.
+        // R13: the slot write is fenced, too. It preserves concurrent changes to the slot, such as a rename.
         await term.Volumes.ChangeSlotAsync(
             number, volume.Uuid, new FencedArea(term.Domain.Slots, term.Fence), now => now with { CapacityBytes = Math.Max(now.CapacityBytes, after) });
         EndLater(operation, OperationOutcome.Done);
         return term.Fence.MayWrite()
             ? reply
-            // R1: read after the last write returned.
+            // R1: the deadline is checked after the last write has completed.
             : throw Refusal.Unknown(
                 $"volume {volume.Name} has its new extents, but the deadline passed while its capacity was being written. " +
                 "It is safe to retry.");
     }
 
-    /// <summary>R46: a merge or a move can wait. From its commit decision on, its target is the guest's disk.</summary>
+    /// <summary>
+    /// R46: whether the volume is the target of a live merge or move, which can wait for space. After the commit decision, the target
+    /// counts as the guest's disk.
+    /// </summary>
     async ValueTask<bool> IsCopiedToAsync(VolumeInfo volume) =>
         (volume.Tags.PartOf is { } upper ? term.Volumes.Find(upper) : volume)?.Mark is { } mark
         && mark.Kind == (volume.Tags.PartOf is null ? LiveKind.Arrival : LiveKind.Commit)
         && !await new DecisionStore(term.Domain).HasAsync(mark.Host, mark.Operation);
 
     /// <summary>R46: near the reserve, the target of a pull or a backup grows in small steps, so that its host can stop in time.</summary>
-    /// <remarks>It cannot be refused, because the guest's own writes depend on it.</remarks>
+    /// <remarks>Such an extend cannot be refused, because the guest's own writes depend on it.</remarks>
     static long Ration(VolumeGroupDraft draft, VolumeInfo volume, long extents) =>
         volume.Mark?.Kind is LiveKind.Pull or LiveKind.Spare && draft.Find(volume.Name) is { } lv
             ? Math.Min(extents, lv.ExtentCount + Math.Max(1, SpaceRules.MaintenanceExtents(draft) / 4)) : extents;
@@ -256,7 +262,7 @@ sealed class VolumeExtension(
     static IEnumerable<JournalRecord> Answer(VolumeInfo volume, RequestId? id) =>
         id is { } known ? [new JournalRecord.Answered(known, OperationKind.Extend, volume.Uuid, OperationOutcome.Done)] : [];
 
-    /// <summary>What of the segments lies behind the first bytes of the volume.</summary>
+    /// <summary>Returns the segments without the first <paramref name="bytes"/> of the volume.</summary>
     public static List<SegmentReply> Behind(IReadOnlyList<SegmentReply> segments, long bytes)
     {
         var behind = new List<SegmentReply>();

@@ -2,8 +2,10 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>Deletes a volume: commit "removing" → read every map → commit the LV away (S7, R9, R10, R11).</summary>
-/// <param name="progress">Told what long work is beginning and how many bytes it has; tells the bytes of each step to what it gets. Null: nobody asks.</param>
+/// <summary>
+/// Deletes a volume: commits a deletion mark, reads every activation map, and then commits the removal (S7, R9, R10, R11).
+/// </summary>
+/// <param name="progress">Called with the description and size of a wipe or discard; returns a callback for the bytes of each step.</param>
 sealed class VolumeRemoval(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, IVolumeImager imager, Func<int, Task<string>> hostName,
     Func<string, long, Action<long>>? progress = null)
@@ -13,17 +15,19 @@ sealed class VolumeRemoval(
     /// <summary>Called after a volume has lost extents that were not discarded, with the volume as it was.</summary>
     public Func<LogicalVolume?, Task> Freed { get; set; } = _ => Task.CompletedTask;
 
-    /// <param name="id">R24: who asks; null when the caller counts none.</param>
-    /// <param name="wipe">Overwrite it with zeros first, so that nobody who gets the extents can read what was there.</param>
-    /// <param name="discard">Tell the storage that the contents are not needed any more.</param>
-    /// <param name="told">How much of it is emptied, 0 to 1.</param>
+    /// <param name="id">R24: the request id; null if the caller sent none.</param>
+    /// <param name="wipe">Zero the volume first, so that the next user of its extents cannot read the data.</param>
+    /// <param name="discard">Discard the extents, so that the storage can reclaim them.</param>
+    /// <param name="told">Receives the fraction that has been wiped or discarded, from 0 to 1.</param>
     public async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id = null, bool wipe = false, bool discard = false, IProgress<double>? told = null)
     {
         var volume = term.Volumes.Find(reference);
         return await AloneAsync(volume, () => DeleteAsync(volume, id, wipe, discard, told));
     }
 
-    /// <summary>R10: of two at once, one could take the other's mark back after the other looked at the maps.</summary>
+    /// <summary>
+    /// R10: allows one deletion per volume at a time. Otherwise, one could remove the mark after the other has read the maps.
+    /// </summary>
     async Task<T> AloneAsync<T>(VolumeInfo volume, Func<Task<T>> work)
     {
         lock (underWay)
@@ -55,7 +59,7 @@ sealed class VolumeRemoval(
         }
         if (wipe || discard)
         {
-            // Before the mark, which is not taken back.
+            // Check the devices first, because a mark for wiping cannot be rolled back.
             term.Domain.Devices.Require(term.Volumes.Group, volume.Name);
         }
         var id = IdOf(volume);
@@ -83,13 +87,13 @@ sealed class VolumeRemoval(
         }
         finally
         {
-            // What has not ended by now is the recovery's: this SPM's or the next one's.
+            // If the operation is still open, recovery finishes it, in this term or the next.
             term.Journal.Leave(operation);
         }
     }
 
-    /// <summary>A removal that nobody attends to any more: goes on when no map names the volume, otherwise the mark is taken back.</summary>
-    /// <remarks>One that was to be wiped only goes on: part of it may be zeros already.</remarks>
+    /// <summary>Completes an abandoned deletion if no activation map lists the volume, and otherwise removes the mark.</summary>
+    /// <remarks>A volume marked for wiping is never restored, because it may be partly zeroed.</remarks>
     public Task<OperationOutcome> ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation) => AloneAsync(volume, () => ResumeAloneAsync(volume, operation));
 
     async Task<OperationOutcome> ResumeAloneAsync(VolumeInfo volume, JournalRecord.Begun operation)
@@ -112,7 +116,7 @@ sealed class VolumeRemoval(
         return OperationOutcome.Done;
     }
 
-    /// <summary>What can be said before anything is taken or written.</summary>
+    /// <summary>Validates a deletion without acquiring or writing anything.</summary>
     public static void Check(DomainView view, VolumeInfo volume)
     {
         if (volume.Uuid == Guid.Empty)
@@ -125,7 +129,9 @@ sealed class VolumeRemoval(
         }
     }
 
-    /// <summary>What a creation left behind that did not end. Nobody is creating it: only the SPM creates, and we are it.</summary>
+    /// <summary>
+    /// Removes the LV of an incomplete creation. Fails while an activation map lists its slot, as during a running creation.
+    /// </summary>
     public async Task<DeleteVolumeReply> RemoveLeftoverAsync(VolumeInfo volume, RequestId? request = null)
     {
         var id = IdOf(volume);
@@ -133,16 +139,18 @@ sealed class VolumeRemoval(
         return await RemoveAsync(volume, id, request);
     }
 
-    /// <param name="isFirstCheck">R24: the journal does not know the request yet, so it can be repeated after a fence.</param>
+    /// <param name="isFirstCheck">
+    /// R24: the request is not in the journal yet, so it can be retried after the blocking host has been fenced.
+    /// </param>
     async Task RefuseWhenUsedAsync(VolumeInfo volume, bool isFirstCheck = false)
     {
         if (volume.Tags.Slot is not { } slot)
         {
             if (volume.Tags.Initializing)
             {
-                return; // oVirt's first step; ours have their slot from the first commit
+                return; // only oVirt creates an LV before assigning its slot
             }
-            // R10: without the slot no map can say who uses it.
+            // R10: activation maps are indexed by slot, so the volume's users cannot be determined.
             throw Refusal.Conflict(
                 $"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. Add the tag again (lvchange --addtag MD_n), then delete it.");
         }
@@ -177,16 +185,20 @@ sealed class VolumeRemoval(
         }
     }
 
-    /// <summary>R13: our entry in the map while zeros or discards are on their way, so that a successor does not give the extents away.</summary>
-    /// <remarks>Discards alone carry the mark for wiping, too: whoever finds the volume half emptied must not give it back, and zeros are sure.</remarks>
-    /// <returns>Devices that take no discards.</returns>
+    /// <summary>
+    /// Wipes or discards the volume. R13: a map entry keeps a successor from reallocating the extents while that I/O is in flight.
+    /// </summary>
+    /// <remarks>
+    /// A discard also sets the mark for wiping, so that recovery zeroes a partly discarded volume instead of restoring it.
+    /// </remarks>
+    /// <returns>The devices that do not support discard.</returns>
     async Task<IReadOnlyList<string>> EmptyAsync(Guid uuid, JournalRecord.Begun operation, bool zero, bool discard, IProgress<double>? told = null)
     {
         var volume = term.Volumes.Find(uuid)!;
         term.Domain.Devices.Require(term.Volumes.Group, volume.Name);
         if (volume.Tags.Removal != RemovalMark.ZeroThenRemove)
         {
-            // From here it is not given back any more, whatever happens.
+            // After this commit, the deletion cannot be rolled back.
             await ChangeTagsAsync(volume, volume.Tags, volume.Tags.Marked(RemovalMark.ZeroThenRemove)!, "mark for wiping", operation);
         }
         await using var hold = await SlotHold.TryTakeAsync(maps, volume.Tags.Slot!.Value, generation)
@@ -210,7 +222,7 @@ sealed class VolumeRemoval(
         return discard ? await imager.DiscardAsync(segments, term.Fence.MayWrite, Told("discarding")) : [];
     }
 
-    /// <summary>A mark that is not followed by a removal.</summary>
+    /// <summary>Rolls back a deletion by removing its mark.</summary>
     public Task KeepAsync(VolumeInfo volume, JournalRecord.Begun operation) => AloneAsync(volume, async () =>
     {
         await TakeBackAsync(volume, operation);
@@ -243,7 +255,7 @@ sealed class VolumeRemoval(
         };
     }
 
-    /// <summary>With the LV every operation on it has ended, whoever began it.</summary>
+    /// <summary>The journal records that close every open operation on the removed volume, whichever SPM began it.</summary>
     IEnumerable<JournalRecord> Endings(VolumeInfo volume, RequestId? request)
     {
         var open = term.Journal.Open.Where(operation => operation.Volume == volume.Uuid).ToList();
@@ -254,9 +266,11 @@ sealed class VolumeRemoval(
             : endings;
     }
 
-    /// <summary>Marks volumes that go together, in one commit. Under entries of ours in the map; whoever activates them from now on sees the mark.</summary>
-    /// <param name="request">R24: who asks, for the first of them.</param>
-    /// <returns>What a successor ends; see <see cref="RemoveMarkedAsync"/>.</returns>
+    /// <summary>
+    /// Marks several volumes for deletion in one commit. The caller holds map entries for them; any later activation sees the marks.
+    /// </summary>
+    /// <param name="request">R24: the request id, which is recorded with the first volume.</param>
+    /// <returns>The open operations, which <see cref="RemoveMarkedAsync"/> or recovery finishes.</returns>
     public async Task<IReadOnlyList<JournalRecord.Begun>> MarkTogetherAsync(IReadOnlyList<VolumeInfo> volumes, RequestId? request = null)
     {
         var operations = volumes.Select((volume, index) => term.Journal.Begin(OperationKind.Remove, index == 0 ? request : null, volume.Uuid)).ToList();
@@ -272,8 +286,10 @@ sealed class VolumeRemoval(
         }
     }
 
-    /// <summary>R10: when no map names one of them they go in one commit; otherwise all marks are taken back, in one commit, too.</summary>
-    /// <param name="volumes">As they were before the mark.</param>
+    /// <summary>
+    /// R10: removes all the volumes in one commit if no map lists any of them; otherwise removes all their marks in one commit.
+    /// </summary>
+    /// <param name="volumes">The volumes as they were before they were marked.</param>
     public async Task RemoveMarkedAsync(IReadOnlyList<VolumeInfo> volumes, IReadOnlyList<JournalRecord.Begun> operations)
     {
         try
@@ -320,7 +336,7 @@ sealed class VolumeRemoval(
         }
     }
 
-    /// <summary>All or nothing: what is refused half-way would leave its first half in the draft, so it is tried on another one first.</summary>
+    /// <summary>Applies the change to all volumes or to none. A trial draft keeps a partial failure out of the shared one.</summary>
     static EditOutcome Together(VolumeGroupDraft draft, IReadOnlyList<VolumeInfo> volumes, Func<VolumeGroupDraft, VolumeInfo, EditOutcome> change)
     {
         var trial = new VolumeGroupDraft(draft.From);
@@ -330,14 +346,11 @@ sealed class VolumeRemoval(
 
     LvmUuid? IdOf(VolumeInfo volume) => term.Volumes.Group.Find(volume.Name)?.Uuid;
 
-    /// <summary>R10: what the maps said holds for an LV that no host could begin to use. Judged in the commit itself.</summary>
-    /// <remarks><code>
-    /// deletion                                  creation of the same volume          another host
-    ///   sees INITIALIZING, reads the maps
-    ///                                           final tags, clears its own entry
-    ///                                                                                activates it
-    ///   frees the extents: not any more
-    /// </code>A creation that was asked for again may also have put a new LV under this name.</remarks>
+    /// <summary>R10: checks within the commit that the volume has not become usable or been replaced since the maps were read.</summary>
+    /// <remarks>
+    /// A deletion may see INITIALIZING and read the maps while the creation completes; another host can then activate the volume before its
+    /// extents are freed. A retried creation may also have put a new LV under the same name.
+    /// </remarks>
     static EditOutcome? ChangedSince(VolumeGroupDraft draft, VolumeInfo volume, LvmUuid? id) =>
         draft.Find(volume.Name) is { } now && VolumeTags.Parse(now.Tags, out _) is var tags && (now.Uuid != id || tags.Slot != volume.Tags.Slot || tags.IsUsable)
             ? new EditOutcome.Refused("its creation completed or restarted in the meantime; try again")

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>What the SPM knows of its volumes: the committed group and, kept beside it, what the slots say.</summary>
-/// <remarks>Slots are read once, at the takeover; after that only the SPM writes them. Any thread may read.</remarks>
+/// <summary>The SPM's view of its volumes: the committed volume group and a cache of the slots.</summary>
+/// <remarks>The slots are loaded at the takeover; after that, only the SPM writes them. Any thread may read.</remarks>
 sealed class VolumeTable
 {
     readonly PoolDomain domain;
@@ -48,7 +48,7 @@ sealed class VolumeTable
     }
 
     /// <summary>Finds one volume. A whole uuid is looked up directly, so that an extend does not cost a walk over all volumes.</summary>
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public VolumeInfo Find(string reference) =>
         Guid.TryParseExact(reference, "D", out var uuid) && Find(uuid) is { } volume ? volume : View().Find(reference);
 
@@ -64,15 +64,17 @@ sealed class VolumeTable
             var joined = Join(group, lv);
             if (!IsTorn(joined, group))
             {
-                // Its name depends on the layers above it, which its lineage lacks.
+                // This layer's name depends on the layers above it, so the full view is needed.
                 return joined.Slot?.Role == VolumeRole.Internal
                     && (joined.ImpliedDescription is not null || OvirtNames.IsNamedByOvirt(joined)) ? View().Find(volume) : joined;
             }
         }
     }
 
-    /// <summary>Takes the first slot that neither a volume nor a creation under way has.</summary>
-    /// <remarks>R48: nor one in an activation map. A host may have died between its entry and the commit of its volume.</remarks>
+    /// <summary>Reserves the first slot that is not used by a volume or a running creation.</summary>
+    /// <remarks>
+    /// R48: slots in an activation map are skipped, too, because a host may have died between writing its entry and committing its volume.
+    /// </remarks>
     public async Task<int> ReserveSlotAsync(ActivationMaps maps)
     {
         var listed = (await maps.ReadAllAsync()).ListedSlots;
@@ -88,7 +90,7 @@ sealed class VolumeTable
         }
     }
 
-    /// <summary>Takes one slot that no volume and no creation under way has.</summary>
+    /// <summary>Reserves the slot unless a volume or a running creation uses it.</summary>
     public bool TryReserveSlot(int slot)
     {
         lock (guard)
@@ -119,8 +121,8 @@ sealed class VolumeTable
         }
     }
 
-    /// <summary>Changes what is in a slot now: what another verb has written there since its volume was looked up stays.</summary>
-    /// <param name="area">The slots, behind the fence.</param>
+    /// <summary>Rereads, changes and writes a slot, so that changes made since the volume was looked up are preserved.</summary>
+    /// <param name="area">The slot area, with fenced writes.</param>
     public async Task ChangeSlotAsync(int slot, Guid volume, ILeaseArea area, Func<VolumeSlot, VolumeSlot> change)
     {
         await changing.WaitAsync();
@@ -150,10 +152,16 @@ sealed class VolumeTable
         VolumeCatalogue.Join(domain.Uuid, Lineage(group, lv).Select(DomainView.Facts), slots.GetValueOrDefault).FirstOrDefault(volume => volume.Name == lv.Name)
             ?? throw Refusal.Invalid($"'{lv.Name}' is a special volume of the domain; it is not a virtual disk.");
 
-    /// <summary>An LV of before a change and a slot of after it fit together badly: a raw disk that has grown meanwhile looks as if its LV had been cut.</summary>
+    /// <summary>
+    /// Whether the volume's problems may come from joining an outdated LV with a newer slot. For example, a raw disk that has just grown
+    /// would appear to have a truncated LV.
+    /// </summary>
     bool IsTorn(VolumeInfo joined, VolumeGroup group) => joined.Problems.Count > 0 && !ReferenceEquals(Group.Find(joined.Name), group.Find(joined.Name));
 
-    /// <summary>The volume and all that it needs: without them its chain would be called broken. During a merge a slot names another parent than the tag.</summary>
+    /// <summary>
+    /// The volume and all volumes that it depends on, which chain validation needs. During a merge, the slot and the tag may name different
+    /// parents, so both are followed.
+    /// </summary>
     List<LogicalVolume> Lineage(VolumeGroup group, LogicalVolume lv)
     {
         var lineage = new List<LogicalVolume> { lv };

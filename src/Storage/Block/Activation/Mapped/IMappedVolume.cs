@@ -1,4 +1,4 @@
 namespace OvirtSpm.Storage.Block.Activation.Mapped;
 
-/// <summary>A volume that guests reach through the kernel.</summary>
+/// <summary>An active volume that guests access through device-mapper.</summary>
 interface IMappedVolume : ILiveVolume, IServedVolume;

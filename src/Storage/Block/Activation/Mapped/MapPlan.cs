@@ -2,19 +2,19 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped;
 
-/// <summary>What is to be done so that a map is what the metadata say. Pure.</summary>
+/// <summary>The action that makes a device-mapper map match the metadata. Computing it has no side effects.</summary>
 internal abstract record MapPlan
 {
-    /// <summary>It is: our own former life's, or lvchange's.</summary>
+    /// <summary>The map is already correct. A previous node process or lvchange may have created it.</summary>
     public sealed record Keep : MapPlan;
 
-    /// <summary>There is none.</summary>
+    /// <summary>The map does not exist, and must be created.</summary>
     public sealed record Make : MapPlan;
 
-    /// <summary>Load and resume: it is stale, shorter, or was left half-made by a crash.</summary>
+    /// <summary>The table must be loaded and resumed: the map is stale, too short, or was left incomplete by a crash.</summary>
     public sealed record Mend : MapPlan;
 
-    /// <summary>It is in use as something else.</summary>
+    /// <summary>The map has another name, or is open with conflicting extents or access mode.</summary>
     public sealed record Refuse(string Why) : MapPlan;
 
     public static MapPlan For(MapState? present, string name, IReadOnlyList<MapTarget> wanted, bool readOnly)
@@ -29,13 +29,13 @@ internal abstract record MapPlan
         }
         if (!present.HasLive)
         {
-            // A crash between creation and the first resume: nobody can have read or written anything.
+            // A crash occurred between the creation and the first resume, so no I/O can have passed through the map.
             return new Mend();
         }
         var isOpen = present.OpenCount > 0;
         if (isOpen && !MapTable.IsPrefix(present.Live, wanted))
         {
-            // R12: swapping the table below an opener would send its bytes elsewhere.
+            // R12: replacing the table of an open map would redirect its user's I/O to other extents.
             return new Refuse("it is open and mapped to extents that differ from the metadata: stop the program that uses it, "
                 + "then remove the map with 'dmsetup remove'");
         }

@@ -2,10 +2,10 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped;
 
-/// <summary>A volume that the kernel maps: guests read and write it without this process, and go on when that ends.</summary>
+/// <summary>A volume that device-mapper maps. Guest I/O bypasses this process, and continues after it exits.</summary>
 /// <remarks>
-/// Only one table is ever below an opener, or that table with more behind it (R12). Loading and resuming are two calls; a crash between
-/// them leaves a table that waits, which the next load replaces.
+/// An extend only appends to the table of an open map (R12). Load and resume are separate calls; a crash between them leaves an inactive
+/// table, which the next load replaces.
 /// </remarks>
 sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string path, SegmentTable table, long maximumBytes, bool readOnly, TimeProvider clock)
     : IMappedVolume
@@ -16,12 +16,12 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
     volatile SegmentTable table = table;
     volatile bool closed;
 
-    /// <summary>A cut that waits for the storage, and holds <see cref="changing"/> meanwhile.</summary>
+    /// <summary>The latest cut-off. While it waits for the storage, it holds <see cref="changing"/>.</summary>
     volatile Task? cutting;
 
     public MapIdentity Identity => identity;
 
-    /// <summary>Of the device.</summary>
+    /// <summary>The path of the block device.</summary>
     public string SocketPath => path;
 
     public SegmentTable Table => table;
@@ -32,7 +32,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public bool IsClosed => closed;
 
-    /// <summary>A write behind the end fails at once; the guest is to be extended before it comes there.</summary>
+    /// <summary>Always 0: a write beyond the end fails immediately, so the volume must be extended before the guest gets there.</summary>
     public int HeldWrites => 0;
 
     public long ReserveBytes => 0;
@@ -41,7 +41,9 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => UsersAsync(mapper, identity.Uuid, patience, clock);
 
-    /// <summary>The kernel counts them and does not say who they are.</summary>
+    /// <summary>
+    /// Waits for a map to be closed. The kernel reports only an open count, so any remaining users are described as "a program".
+    /// </summary>
     /// <remarks>udev opens a map for a moment whenever a program that wrote to it closes it.</remarks>
     public static async Task<IReadOnlyList<string>> UsersAsync(IDeviceMapper mapper, string uuid, TimeSpan patience, TimeProvider clock)
     {
@@ -92,7 +94,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         }
     }
 
-    /// <summary>R43: replaces the table of a read-only map; returns when every read through the old one has.</summary>
+    /// <summary>R43: replaces the table of a read-only map. Returns once all reads through the old table have completed.</summary>
     public static bool Relocate(IDeviceMapper mapper, string uuid, SegmentTable next)
     {
         if (mapper.Find(uuid) is not { HasLive: true, ReadOnly: true })
@@ -123,7 +125,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads) => Task.FromResult(false);
 
-    /// <summary>The same table with another access; returns when every write below the old one has.</summary>
+    /// <summary>Reloads the same table with another access mode. Returns once all writes through the old table have completed.</summary>
     public static void Turn(IDeviceMapper mapper, string uuid, bool readOnly)
     {
         if (mapper.Find(uuid) is { HasLive: true } map && map.ReadOnly != readOnly)
@@ -142,7 +144,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         await changing.WaitAsync();
         try
         {
-            // The kernel removes a map only when nobody has it open, and then every write through it has returned (R8).
+            // The kernel removes a map only if it is not open, which implies that all writes through it have completed (R8).
             if (!await Task.Run(() => mapper.Remove(identity.Uuid)))
             {
                 return new DeactivateOutcome.Open();
@@ -167,7 +169,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         closed = true;
         var cut = cutting is { IsCompleted: false } waiting ? waiting : cutting = Task.Run(async () =>
         {
-            // A growth between the two steps would have its own table made live by the second one.
+            // Exclude extends: a table loaded between the cut-off's load and resume would become live instead of the error table.
             await changing.WaitAsync();
             try
             {
@@ -185,12 +187,14 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         }
         catch (Exception late) when (late is TimeoutException or IOException)
         {
-            // Asked again: until it succeeds, whoever has it open may still write.
+            // The caller must retry: until the cut-off succeeds, a program that has the map open can still write.
             return new DeactivateOutcome.StillWriting(1, cut);
         }
     }
 
-    /// <summary>R11: its extents may be another volume's by now. Returns when every write below the old table has.</summary>
+    /// <summary>
+    /// R11: makes all I/O fail, because the extents may have been reallocated. Returns once all earlier writes have completed.
+    /// </summary>
     public static void CutOff(IDeviceMapper mapper, string uuid)
     {
         if (mapper.Find(uuid) is { } map)
@@ -206,13 +210,13 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         mapper.RemoveWhenClosed(map.Uuid);
     }
 
-    /// <summary>The kernel keeps its map; only <see cref="DeactivateAsync"/> takes it away.</summary>
+    /// <summary>Leaves the map in the kernel; <see cref="DeactivateAsync"/> removes it.</summary>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     GrowOutcome Load(SegmentTable next)
     {
         var wanted = MapTable.Of(next);
-        // What is live is asked of the kernel: lvchange and dmsetup may have been here.
+        // Query the kernel for the live table, because lvchange or dmsetup may have changed it.
         if (mapper.Find(identity.Uuid) is not { HasLive: true } present)
         {
             return Refused(GrowRefusal.Deactivated, "it is no longer mapped in the kernel");

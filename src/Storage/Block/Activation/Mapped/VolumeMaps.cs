@@ -4,16 +4,16 @@ using OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped;
 
-/// <summary>The kernel's maps of a domain's volumes on this machine.</summary>
-/// <param name="mapsNew">What is activated from now on is mapped; else only what is found mapped and open stays so.</param>
+/// <summary>Manages the device-mapper maps of a domain's volumes on this host.</summary>
+/// <param name="mapsNew">New activations use device-mapper. If false, only volumes that are found mapped and open keep using it.</param>
 sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
 {
     public bool MapsNew => mapsNew;
 
-    /// <summary>Writes behind the end of what is activated from now on wait for space; else they fail, and the guest pauses.</summary>
+    /// <summary>New activations hold writes beyond the end (<c>--tail</c>). If false, such writes fail and the guest pauses.</summary>
     public bool HoldsNew { get; init; }
 
-    /// <summary>A volume that a map does not suit is served on a socket instead of being refused.</summary>
+    /// <summary>A volume that is unsuitable for device-mapper is served over NBD instead of being refused.</summary>
     public bool IsOptional { get; init; }
 
     public IEnumerable<WarningReply> Warnings =>
@@ -21,15 +21,21 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
 
     public bool Has(VolumeGroup group, LogicalVolume volume) => Find(group, volume) is not null;
 
-    /// <summary>Is it to be mapped, or does a guest of a former life of this node have it open as a map?</summary>
+    /// <summary>
+    /// Whether to use device-mapper for a volume: by configuration, or because its map is already open. May remove unused tail maps.
+    /// </summary>
     public bool Wants(VolumeGroup group, LogicalVolume volume, bool suits) =>
         (mapsNew && (suits || !IsOptional)) || !TailRemoval.TryRemove(mapper, MapIdentity.Of(group, volume))
         || Find(group, volume) is { OpenCount: > 0 };
 
-    /// <summary>As <see cref="Open"/>, on a thread that udev, or a device that does not answer, may keep waiting.</summary>
-    /// <param name="isThin">It has a guest's map also when it has grown to its full size: that path stands in the guest's configuration.</param>
-    /// <param name="writtenBytes">Behind as many bytes nothing of the volume is in use. Asked only while nobody has it open.</param>
-    /// <param name="mayTurn">It lies below another volume, and a merge may write it while its guest runs.</param>
+    /// <summary>
+    /// Runs <see cref="Open"/> and sets up the tail maps, on a worker thread, because udev or an unresponsive device can block.
+    /// </summary>
+    /// <param name="isThin">
+    /// The volume gets a guest's map even at its full size, because the guest's configuration refers to that path.
+    /// </param>
+    /// <param name="writtenBytes">Finds the end of the data in use. Called only while no program has the volume open.</param>
+    /// <param name="mayTurn">The volume may become writable while its guest runs, through a merge or a migration.</param>
     public Task<IMappedVolume> OpenAsync(
         VolumeGroup group, LogicalVolume volume, SegmentTable table, long maximumBytes, bool readOnly, bool isThin, TailOptions tail, Func<ValueTask<long>> writtenBytes,
         bool mayTurn = false) => Task.Run(async () =>
@@ -37,16 +43,16 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         var identity = MapIdentity.Of(group, volume);
         try
         {
-            // One that nobody has open is made again.
+            // A tail stack that is not open is removed, and recreated below if needed.
             var isOpen = !TailRemoval.TryRemove(mapper, identity);
             mayTurn |= isOpen && TailStack.WasStandby(mapper, identity);
-            // Whoever has the volume's own map open goes on with that.
+            // Add no tail stack if a program has the volume's own map open, because it keeps using that map.
             bool CanAddTail() => isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 };
             var expectsWrites = !readOnly || mayTurn;
             var holds = HoldsNew && mapsNew && expectsWrites && (isOpen || CanAddTail());
             if (mayTurn && !readOnly)
             {
-                // A former life ended between the change of its entry and that of its map.
+                // A previous node process may have exited after making the activation map entry writable, but before the kernel's map.
                 MappedVolume.Turn(mapper, identity.Uuid, readOnly: false);
             }
             var own = Open(identity, table, maximumBytes, readOnly);
@@ -76,8 +82,8 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     public Task RelocateAsync(VolumeGroup group, LogicalVolume volume, SegmentTable table) =>
         Task.Run(() => MappedVolume.Relocate(mapper, MapIdentity.Of(group, volume).Uuid, table));
 
-    /// <summary>Behind its entry on the LUN (R10): makes the map, mends one, or takes over one that is right.</summary>
-    /// <exception cref="Refusal">It is open as something else, or the kernel refused.</exception>
+    /// <summary>Creates, reloads or adopts the volume's own map. The activation map entry must already be on the LUN (R10).</summary>
+    /// <exception cref="Refusal">The map has another name, or is open with conflicting extents or access mode.</exception>
     MappedVolume Open(MapIdentity identity, SegmentTable table, long maximumBytes, bool readOnly)
     {
         var wanted = MapTable.Of(table);
@@ -100,14 +106,17 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         return new MappedVolume(mapper, identity, path, table, maximumBytes, readOnly, clock);
     }
 
-    /// <summary>Whatever is left of a map that no activation of this node stands behind goes; LVM's own stay where nothing is mapped by us.</summary>
-    /// <returns>False: somebody has it open.</returns>
+    /// <summary>
+    /// Removes the leftover maps of a volume that this node is not serving. A node that creates no maps keeps the volume's own map, which
+    /// may be LVM's.
+    /// </summary>
+    /// <returns>False if a program has one of the maps open.</returns>
     public bool TryRelease(VolumeGroup group, LogicalVolume volume)
     {
         var identity = MapIdentity.Of(group, volume);
         if (!TailRemoval.TryRemove(mapper, identity))
         {
-            // R17, R31: no activation of this node lets go on what waits there.
+            // R17, R31: this node is not serving the volume, so nothing else would release the held requests.
             TailStack.FailAll(mapper, identity.Uuid);
             return false;
         }
@@ -123,23 +132,29 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         return true;
     }
 
-    /// <summary>R17, R31: no activation of this node lets go on what waits behind the volume's end.</summary>
+    /// <summary>R17, R31: fails the held requests of a volume that this node is not going to serve.</summary>
     public void FailWaiting(VolumeGroup group, LogicalVolume volume) => TailStack.FailAll(mapper, MapIdentity.Of(group, volume).Uuid);
 
-    /// <summary>A former life of this node may have left writes that wait.</summary>
+    /// <summary>Whether any holds exist, in which a previous node process may have left writes waiting.</summary>
     public bool HasHolds(LvmUuid group) =>
         mapper.List().Any(uuid => TailLayers.IsHold(uuid) && uuid.StartsWith(LvmDeviceName.UuidsOf(group), StringComparison.Ordinal));
 
-    /// <summary>R11: of a slot that nobody here holds: is its volume open as a map? One that is not goes.</summary>
+    /// <summary>R11: whether the volume of a slot that this node is not serving is still open as a map. Releases its maps if not.</summary>
     public bool StillMaps(VolumeGroup group, int slot) =>
         group.LogicalVolumes.Any(volume => VolumeTags.Parse(volume.Tags, out _).Slot == slot
             && !UnlessStuck(() => TryRelease(group, volume)));
 
-    /// <summary>Maps of the domain that no entry of this machine covers: a host that was confirmed dead, a volume that is gone, or lvchange.</summary>
-    /// <remarks>An open one is cut off only if it lies where its volume does not. An administrator's <c>lvchange -ay</c> is named and left alone.</remarks>
-    /// <param name="isCovered">Volumes with an entry on the LUN.</param>
-    /// <param name="tableOf">Where a volume lies; null when this host does not see that.</param>
-    /// <returns>What was found, for people.</returns>
+    /// <summary>
+    /// Cleans up the domain's maps that this host's activation map does not list. They result from confirm-dead, a deleted volume, or
+    /// lvchange.
+    /// </summary>
+    /// <remarks>
+    /// An open map is cut off unless its extents are known to belong to its volume. One that matches, as after <c>lvchange -ay</c>, is only
+    /// reported.
+    /// </remarks>
+    /// <param name="isCovered">Whether a volume has an entry in this host's activation map.</param>
+    /// <param name="tableOf">Returns a volume's layout, or null if this host does not see all its devices.</param>
+    /// <returns>A log message for each map found.</returns>
     public IReadOnlyList<string> Sweep(VolumeGroup group, Func<LogicalVolume, bool> isCovered, Func<LogicalVolume, SegmentTable?> tableOf)
     {
         var notes = new List<string>();
@@ -155,7 +170,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             {
                 continue;
             }
-            // R17: no activation of this node stands behind it who could let what waits go on.
+            // R17: this node is not serving the volume, so its held requests must fail.
             TailStack.FailAll(mapper, uuid);
             var identity = new MapIdentity(uuid, map.Name, group.Name, volume?.Name ?? "");
             if (UnlessStuck(() => TailRemoval.TryRemove(mapper, identity) && mapper.Remove(uuid)))
@@ -169,7 +184,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             }
             else
             {
-                // R11: whoever has it open writes into extents that are not this volume's any more.
+                // R11: the program that has the map open could write to another volume's extents.
                 MappedVolume.CutOff(mapper, uuid);
                 TailStack.CutOff(mapper, uuid);
                 notes.Add($"map {map.Name} was open, but its extents no longer belong to its volume: all I/O to it fails from now on");

@@ -1,8 +1,8 @@
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>One way from this host to a LUN.</summary>
-/// <param name="Number">The kernel's, such as 8:16.</param>
-/// <param name="Name">Such as sdb; the number where the kernel has none.</param>
-/// <param name="IsUsable">device-mapper sends I/O down it.</param>
-/// <param name="Failures">How often it failed since the map was made.</param>
+/// <summary>One path from this host to a LUN.</summary>
+/// <param name="Number">The device number, such as 8:16.</param>
+/// <param name="Name">The kernel's device name, such as sdb; the number if there is none.</param>
+/// <param name="IsUsable">device-mapper reports the path as active rather than failed.</param>
+/// <param name="Failures">The number of failures since the map was created.</param>
 sealed record LunPath(string Number, string Name, bool IsUsable, int Failures);

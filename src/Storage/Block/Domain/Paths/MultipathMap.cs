@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>A multipath device as the kernel has it.</summary>
-/// <param name="Queues">Without a usable path I/O waits now; else it fails at once.</param>
+/// <summary>The kernel's state of a multipath device.</summary>
+/// <param name="Queues">queue_if_no_path is in effect: without a usable path, I/O is queued instead of failing.</param>
 sealed record MultipathMap(string Name, string Wwid, IReadOnlyList<LunPath> Paths, bool Queues)
 {
     public int Usable => Paths.Count(path => path.IsUsable);
@@ -11,14 +11,14 @@ sealed record MultipathMap(string Name, string Wwid, IReadOnlyList<LunPath> Path
     public int Failed => Paths.Count - Usable;
 
     /// <param name="table">Parameters of the target, from its table.</param>
-    /// <param name="status">The same, from its status.</param>
-    /// <param name="nameOf">Number of a device to its name.</param>
+    /// <param name="status">Parameters of the target, from its status.</param>
+    /// <param name="nameOf">Maps a device number to its name.</param>
     /// <remarks><code>
     /// table   features: count, words (queue_if_no_path)   …
     /// status  features: count, words   hardware handler: count, words   groups   next group
     ///         each group: state, selector's count and words, paths, words per path; each path: number, A or F, failures, its words
     /// </code>As 6.1 prints them, see MultipathMapTests.</remarks>
-    /// <returns>Null when it is not of this shape.</returns>
+    /// <returns>Null if the input does not have this format.</returns>
     public static MultipathMap? Parse(string name, string wwid, string table, string status, Func<string, string> nameOf)
     {
         try

@@ -2,18 +2,18 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>Looks after the paths to the domain's devices, for people: nothing here decides what is written.</summary>
-/// <param name="devices">Paths of all devices that this host uses now.</param>
+/// <summary>Monitors the multipath state of the domain's devices, for logs and status only. It has no influence on I/O.</summary>
+/// <param name="devices">Returns the paths of all devices that this host is using.</param>
 sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices, LeaseTiming timing, TimeProvider clock, ILogger log)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>What multipathd says changes when somebody configures it.</summary>
+    /// <summary>How long a queueing limit is cached. It changes only when multipathd is reconfigured.</summary>
     static readonly TimeSpan LimitInterval = TimeSpan.FromMinutes(1);
 
     readonly Dictionary<string, (QueueLimit Limit, TimeSpan At)> limits = [];
 
-    /// <summary>Devices that are multipath devices; a device with one path only is not here.</summary>
+    /// <summary>The state of the multipath devices at the last poll. Other devices are omitted.</summary>
     public IReadOnlyList<WatchedDevice> Current { get; private set; } = [];
 
     public IEnumerable<WarningReply> Warnings => Current.SelectMany(device => device.Warnings(timing));
@@ -61,7 +61,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         var limit = await multipath.QueueLimitAsync(map, stop);
         if (limit is QueueLimit.Unknown && known.Limit is QueueLimit.For && map.Usable == 0)
         {
-            // While there is no path it says what is left, not what it was told.
+            // While all paths are down, multipathd reports the remaining time instead of the configured limit.
             limit = known.Limit;
         }
         limits[map.Name] = (limit, now);

@@ -1,11 +1,10 @@
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>Does the time that I/O waits without a path fit the lease? It should be the lease's: eight io timeouts.</summary>
-/// <remarks><code>
-/// paths gone   renewals wait                     8 T: the lease is over, the watchdog resets an SPM
-///              waits shorter: I/O fails, guests pause and the role is lost, though the lease would have outlasted the outage
-///              waits longer: I/O of this host is still queued when others may have taken its place, and lands when a path is back
-/// </code></remarks>
+/// <summary>Checks that multipath queues I/O without a path for about as long as the lease lasts, which is 8 T.</summary>
+/// <remarks>
+/// With a shorter limit, an outage that the lease would have survived fails I/O, pauses guests and costs this host the SPM role. With a
+/// longer one, writes are still queued after the lease has expired and another host may have taken over, and they land when a path returns.
+/// </remarks>
 static class QueueAdvice
 {
     /// <returns>Null when all is well, or nothing is known.</returns>

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>How long multipathd lets I/O wait that has no path left.</summary>
+/// <summary>How long multipathd queues I/O when no path is usable.</summary>
 abstract record QueueLimit
 {
     QueueLimit()
@@ -12,16 +12,16 @@ abstract record QueueLimit
 
     public sealed record For(TimeSpan Time) : QueueLimit;
 
-    /// <summary>It fails at once.</summary>
+    /// <summary>I/O fails immediately.</summary>
     public sealed record None : QueueLimit;
 
     public sealed record Forever : QueueLimit;
 
-    /// <param name="Why">What multipathd did not say.</param>
+    /// <param name="Why">Why the limit could not be determined.</param>
     public sealed record Unknown(string Why) : QueueLimit;
 
     /// <param name="maps">multipathd's answer to <c>show maps json</c>.</param>
-    /// <param name="configuration">Its answer to <c>show config local</c>.</param>
+    /// <param name="configuration">multipathd's answer to <c>show config local</c>.</param>
     public static QueueLimit Of(string map, string maps, string configuration)
     {
         if (QueueingOf(map, maps) is not { } queueing)
@@ -39,7 +39,7 @@ abstract record QueueLimit
                     ? new For(TimeSpan.FromSeconds((double)checks * interval))
                     : new Unknown("multipathd's configuration has no polling_interval");
             default:
-                // "12 sec": what is left while there is no path.
+                // For example "12 sec", the time that remains while all paths are down.
                 return new Unknown($"multipathd reports '{queueing}'");
         }
     }

@@ -3,7 +3,10 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.Storage.Block.Spm.Devices;
 
-/// <summary>Makes the domain larger by a device: its label first, then the text that names it; what a crash leaves is taken again.</summary>
+/// <summary>
+/// Adds a device to the domain: writes its label, then commits the metadata that lists it. A retry reuses a device that a crash left
+/// labeled.
+/// </summary>
 sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = null)
 {
     public async Task<AddDeviceReply> AddAsync(AddDeviceRequest request)
@@ -38,7 +41,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
                 $"{device.Path}: {problem}. Nothing was written. Specify another device or, if its data is not needed, erase it first " +
                 "(wipefs -a; pvremove for a member of a volume group; blkdiscard --zeroout for what these leave).");
         }
-        // R8: before the first byte, so that whoever waits for writes waits for these, too.
+        // R8: register the device before the first write, so that waits for writes in flight cover it.
         term.Domain.Lun.Others.Join(made.Uuid, device);
         if (!await WriteAsync(made))
         {
@@ -100,7 +103,9 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         return Reply(device, label.PvUuid, added: false, term.Worker.Current);
     }
 
-    /// <summary>The note tells what a crash left behind from a device of another group; once the text is durable it says nothing any more.</summary>
+    /// <summary>
+    /// Erases the note that distinguishes a half-added device from a member of another group. It is obsolete once the commit is durable.
+    /// </summary>
     async Task ForgetNoteAsync(ILun device)
     {
         try
@@ -113,7 +118,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         }
         catch (IOException)
         {
-            // It is one of the domain's devices all the same; asking again takes the note away.
+            // The device has been added regardless, and repeating the request erases the note.
         }
     }
 
@@ -130,7 +135,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         }
     }
 
-    /// <summary>The physical volume and what the domain's tags say of it, in one commit.</summary>
+    /// <summary>Adds the physical volume and its entry in the domain's tags to the same draft.</summary>
     public static EditOutcome Add(VolumeGroupDraft draft, NewPhysicalVolume made, string path, string? hint = null)
     {
         if (draft.PhysicalVolumes.Any(pv => pv.Uuid == made.Uuid))
@@ -146,7 +151,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         {
             return new EditOutcome.Refused(problem);
         }
-        // The tags first: they are what could be refused.
+        // Change the tags first, because that is the step that can be refused.
         return draft.ReplaceVgTags(before.ToTags(), after.ToTags()) is EditOutcome.Refused refused
             ? refused
             : draft.AddPhysicalVolume(made.Uuid, hint ?? path, made.Extents);
@@ -155,7 +160,7 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
     static EquatableList<PhysicalVolumeEntry> Described(IEnumerable<PhysicalVolumeEntry> known, IEnumerable<PhysicalVolume> there, NewPhysicalVolume made, string path) =>
         [.. known, new PhysicalVolumeEntry(NameOf(path), made.Uuid.ToString(), 0, made.Extents.Count, there.Sum(pv => pv.ExtentCount))];
 
-    /// <summary>The LUN's name as oVirt's tags want it.</summary>
+    /// <summary>The LUN's name in the form that oVirt's tags require.</summary>
     public static string NameOf(string path) => Path.GetFileName(path).Replace(',', '_');
 
     AddDeviceReply Reply(ILun device, LvmUuid pv, bool added, VolumeGroup group) => new(

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Spm.Devices;
 
-/// <summary>R42: takes in the space by which LUNs have grown, while nodes run.</summary>
+/// <summary>R42: adds the new space of enlarged LUNs to the volume group while nodes are running.</summary>
 sealed class DeviceGrowth(SpmTerm term, HostViews hosts)
 {
     public const string What = "no device was resized";
@@ -44,7 +44,7 @@ sealed class DeviceGrowth(SpmTerm term, HostViews hosts)
             pv.ExtentCount * group.ExtentSizeBytes)),
     ];
 
-    /// <exception cref="Refusal">A device is smaller than its extents, is not seen, or cannot be taken as it is.</exception>
+    /// <exception cref="Refusal">A device is smaller than its extents, is not visible, or has a layout that cannot be grown.</exception>
     public static async Task<List<(int Index, GrownPhysicalVolume Device)>> PrepareAsync(
         ILun lun, PoolDomain domain, VolumeGroup group)
     {
@@ -70,7 +70,7 @@ sealed class DeviceGrowth(SpmTerm term, HostViews hosts)
         return grown;
     }
 
-    /// <returns>Why the draft cannot have the new extents; null when it has them.</returns>
+    /// <returns>The reason why the new extents cannot be added to the draft; null on success.</returns>
     public static string? Grow(VolumeGroupDraft draft, IReadOnlyList<(int Index, GrownPhysicalVolume Device)> grown) =>
         DeviceTags.Change(draft, removed: null, on => grown.Select(one => on.GrowPhysicalVolume(one.Device.Uuid, one.Device.Extents)));
 }

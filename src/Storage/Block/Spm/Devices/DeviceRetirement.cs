@@ -57,7 +57,10 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
             path, $"{pv.Uuid}", isErased, group.TotalExtents * group.ExtentSizeBytes, Devices.FreeExtents(group) * group.ExtentSizeBytes);
     }
 
-    /// <summary>Asking the hosts also makes them load the previous batch.</summary>
+    /// <summary>
+    /// Checks that the LUN can be drained and stops allocations on it. Querying the hosts also makes them load the extents of the previous
+    /// batch.
+    /// </summary>
     async Task PrepareAsync(PhysicalVolume pv, string what)
     {
         await ReleaseGate.RequireAsync(term.Domain, what);
@@ -78,7 +81,7 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
         await SetAllocatableAsync(pv, false);
     }
 
-    /// <summary>Nothing reads the extents that volumes had on a drained LUN any more.</summary>
+    /// <summary>R44: fails if a host or a running operation may still read a volume's former extents on the drained LUN.</summary>
     async Task RequireUnreadAsync(string what)
     {
         if ((await hosts.OfUsersAsync(what)).FirstOrDefault(view => view.Reply.Stale is not null) is { } behind)

@@ -5,7 +5,7 @@ namespace OvirtSpm.Storage.Block.Spm.Devices;
 /// <summary>Keeps oVirt's list of devices, in the group's tags, in step with the physical volumes.</summary>
 static class DeviceTags
 {
-    /// <summary>Edits the physical volumes and the tags, or nothing: other requests share the draft.</summary>
+    /// <summary>Edits both the physical volumes and the tags, or neither, because other requests share the draft.</summary>
     /// <returns>Why nothing was changed; null on success.</returns>
     public static string? Change(VolumeGroupDraft draft, LvmUuid? removed, Func<VolumeGroupDraft, IEnumerable<EditOutcome>> edit) =>
         Apply(new VolumeGroupDraft(draft.From), removed, edit) ?? Apply(draft, removed, edit);

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Block.Spm.Devices;
 
-/// <summary>What one host sees.</summary>
-/// <param name="Host">Its name and id, for messages.</param>
+/// <summary>The LUNs that one host can see, and their sizes there.</summary>
+/// <param name="Host">The host's name and id, for messages.</param>
 sealed record DeviceView(string Host, DeviceViewReply Reply)
 {
     public long SizeOf(LvmUuid pv) => Device(pv)?.Bytes ?? 0;

@@ -2,14 +2,14 @@ using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Block.Spm.Devices;
 
-/// <summary>Port: asks the node at an address for its view of the LUNs; null stands for this node.</summary>
+/// <summary>Port: requests a node's view of the LUNs. A null URL means this node.</summary>
 delegate Task<DeviceViewReply> AskForView(string? url, DeviceViewRequest request);
 
-/// <summary>Collects the views of the hosts that a change of the LUNs concerns. The storage says which hosts those are.</summary>
+/// <summary>Collects the device views of the hosts affected by a change to the LUNs. The set of hosts is read from the storage.</summary>
 /// <param name="ask">Null for an offline command, which reaches no node.</param>
 sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps maps, AskForView? ask)
 {
-    /// <summary>The hosts that run, as far as their release can report. No safety rule rests on this list.</summary>
+    /// <summary>Queries the running hosts whose release can report a view. No safety rule depends on this list.</summary>
     public async Task<IReadOnlyList<DeviceView>> OfRunningAsync(DeviceViewRequest request, string what)
     {
         var members = await new MemberRecordStore(domain).ReadUpToAsync(SpmLayout.Hosts);
@@ -19,7 +19,7 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         return await AskAsync(running.Select(host => (host, 0ul)), request, what);
     }
 
-    /// <summary>R44: the hosts that have any volume active.</summary>
+    /// <summary>R44: queries the hosts that have any volume active.</summary>
     public async Task<IReadOnlyList<DeviceView>> OfUsersAsync(string what)
     {
         var table = await maps.ReadAllAsync();
@@ -27,7 +27,10 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         return await AskAsync(users.Select(host => (host, 0ul)), new(), what);
     }
 
-    /// <summary>R42: the hosts that hold a host id and were neither confirmed dead nor fenced. Each answers in that generation.</summary>
+    /// <summary>
+    /// R42: queries the hosts that hold a host id and were neither confirmed dead nor fenced. A reply from an earlier generation of the
+    /// host id is rejected.
+    /// </summary>
     public async Task<IReadOnlyList<DeviceView>> OfHoldersAsync(string what)
     {
         await membership.RefreshRecordsAsync();

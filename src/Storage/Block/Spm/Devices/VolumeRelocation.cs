@@ -60,7 +60,7 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
                     throw Refusal.Conflict($"{what}: it has become writable in the meantime; try again.");
                 }
             },
-            // The extension of a raw volume takes no lock.
+            // Check the capacity again, because extending a raw volume takes no volume lock.
             (draft, copy) => work.IsInUse(volume) || work.Find(volume.Uuid)?.Slot?.CapacityBytes != volume.Slot!.CapacityBytes
                 ? new EditOutcome.Refused("it has changed in the meantime; try again.")
                 : draft.Relocate(volume.Name, new ExtentRun(from.Index, runs[at].End - count, count), copy),
@@ -69,7 +69,9 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
             : throw Refusal.NoSpace($"{what}: the other LUNs have no room above the reserve. Delete volumes or add a device.");
     }
 
-    /// <summary>Directly before the extents that follow in the volume if possible, so that the batches join into one segment.</summary>
+    /// <summary>
+    /// Chooses the target extents, if possible directly before the volume's following extents, so that the batches join into one segment.
+    /// </summary>
     static ExtentRun[] Place(VolumeGroupDraft draft, long extents, ExtentRun[] following) =>
     [
         .. draft.FreeRunsFrom(0, 0)
@@ -77,7 +79,9 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
             .Select(run => run.Length <= extents ? run : new ExtentRun(run.PvIndex, run.End - extents, extents)),
     ];
 
-    /// <summary>No host activates it for writing, and the locks keep it so.</summary>
+    /// <summary>
+    /// Whether the volume is a template or a parent, which no host activates for writing. The volume locks keep it in that state.
+    /// </summary>
     bool IsFrozen(VolumeInfo volume) => volume.Slot!.Role == VolumeRole.Shared || work.ChildrenOf(volume).Count > 0;
 
     async Task<bool> IsWrittenAsync(VolumeInfo volume) =>

@@ -4,14 +4,16 @@ using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 
-/// <summary>The SPM's part: each finding that is proven to be nobody's goes the way that its kind always goes, judged again there.</summary>
-/// <param name="remove">Removes a volume as a person's request would: mark, maps, zeros if they were asked for, extents.</param>
+/// <summary>Collects garbage on the SPM. Each finding that is proven unused is checked again as it is removed.</summary>
+/// <param name="remove">
+/// Deletes a volume as a user's request would: marks it, checks the maps, wipes it if requested, and frees its extents.
+/// </param>
 sealed class GarbageCollection(
     SpmTerm term, LeaseCreation leases, ActivationMaps maps, Membership membership, Func<string, Task> remove, Func<Task> tidy, ILogger log)
 {
     public async Task<GarbageReply> FindAsync() => new([.. (await SurveyAsync()).Select(garbage => garbage.Describe())]);
 
-    /// <summary>Until a round finds nothing new: a parent can go when its child went, a slot when its volume did.</summary>
+    /// <summary>Collects until a round makes no progress, because removing a volume can turn its parent or its slot into garbage.</summary>
     /// <exception cref="Refusal">This host stopped being SPM meanwhile.</exception>
     public async Task<GarbageReply> CollectAsync()
     {
@@ -23,14 +25,14 @@ sealed class GarbageCollection(
             {
                 if (collected.Exists(gone => (gone.Kind, gone.Place) == (garbage.Kind, garbage.Place)))
                 {
-                    continue; // it comes back: once a call is enough
+                    continue; // a finding that reappears is collected only once per call
                 }
                 var item = await CollectAsync(garbage);
                 (item.Collected ? collected : rest).Add(item);
                 isProgress |= item.Collected;
             }
         }
-        // R1: what is told rests on a term that still lasts.
+        // R1: report the result only while the term is still valid.
         return term.Fence.MayWrite()
             ? new GarbageReply([.. collected, .. rest])
             : throw Refusal.Unknown(
@@ -59,7 +61,7 @@ sealed class GarbageCollection(
         return item;
     }
 
-    /// <returns>Why it is left; null when it is gone.</returns>
+    /// <returns>The reason why the object was kept; null if it was removed.</returns>
     async Task<string?> ActAsync(Garbage garbage)
     {
         switch (garbage)
@@ -90,7 +92,10 @@ sealed class GarbageCollection(
         }
     }
 
-    /// <summary>The slot is taken for as long as this writes, here and on the LUN: a volume that gets it meanwhile, also from a successor, would lose its text.</summary>
+    /// <summary>
+    /// Clears an unused slot. The slot is reserved meanwhile, in memory and in the activation map; otherwise this SPM or a successor could
+    /// assign it to a new volume, whose description would be overwritten.
+    /// </summary>
     async Task<string?> ClearSlotAsync(int slot)
     {
         if (!term.Volumes.TryReserveSlot(slot))
@@ -99,7 +104,7 @@ sealed class GarbageCollection(
         }
         try
         {
-            // R13: as for a volume's own writes.
+            // R13 applies to these writes as it does to writes to a volume.
             await using var hold = await SlotHold.TryTakeAsync(maps, slot, () => membership.Generation);
             if (hold is null || (await maps.ReadAllAsync()).UsersOf(slot).Any(user => user.Host != maps.HostId))
             {
@@ -122,8 +127,11 @@ sealed class GarbageCollection(
         }
     }
 
-    /// <summary>R11: only that machine clears them. Its process is gone when R7's lock can be had and the host id is not held by anything that may live.</summary>
-    /// <remarks>No node has one of these host ids: a node's entries are what its next life serves again, and stay.</remarks>
+    /// <summary>
+    /// R11: clears an offline command's map entries, but only on the machine that wrote them. The command has exited if its host id is free
+    /// or dead and the lock of R7 can be acquired.
+    /// </summary>
+    /// <remarks>Nodes never use these host ids. A node's entries are kept, because it serves those volumes again after a restart.</remarks>
     async Task<string?> ClearEntriesAsync(int host)
     {
         var map = await StoredActivations.ReadAsync(term.Domain, host);

@@ -4,31 +4,31 @@ using OvirtSpm.Formats.Xleases;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 
-/// <summary>A slot that no LV has.</summary>
+/// <summary>The state of a slot that no LV uses.</summary>
 readonly record struct SlotFact(int Slot, bool HasText, LeaseFact Lease);
 
-/// <summary>One place of the volume <c>xleases</c>: what the index says, and what lies there.</summary>
-/// <param name="LeaseName">Of the lease that lies there.</param>
+/// <summary>One position in the <c>xleases</c> volume: its index record and the lease stored there.</summary>
+/// <param name="LeaseName">The name in the stored lease, which may differ from that in the index.</param>
 readonly record struct IndexFact(int Number, XleasesError Error, XleasesRecord? Record, LeaseFact Lease, string LeaseName);
 
-/// <summary>Everything that garbage is judged by, read at one time. Reads only.</summary>
+/// <summary>The input of a garbage survey. Gathering it writes nothing.</summary>
 /// <param name="Open">Volumes on which an operation is, or may be, under way.</param>
 sealed record GarbageFacts(
     ImmutableArray<VolumeInfo> Volumes, IReadOnlySet<Guid> Open, ActivationTable Maps, ImmutableArray<SlotFact> FreeSlots,
     XleasesError IndexError, ImmutableArray<IndexFact> Index)
 {
-    /// <summary>As many as the lane has threads.</summary>
     const int AtOnce = 8;
 
-    /// <summary>For whoever is not SPM.</summary>
+    /// <summary>Reads everything from the LUN, for callers other than the SPM.</summary>
     public static Task<GarbageFacts> ReadAsync(PoolDomain domain) => ReadAsync(
         domain, () => LunReader.ViewAsync(domain),
         async view => (await domain.Journal.ReadAsync(view.Group)).State().Open.Select(operation => operation.Volume));
 
-    /// <param name="openNow">The volumes with an operation that is open at that moment.</param>
+    /// <param name="openNow">Returns the volumes that currently have an open operation.</param>
     public static async Task<GarbageFacts> ReadAsync(PoolDomain domain, Func<Task<DomainView>> look, Func<DomainView, Task<IEnumerable<Guid>>> openNow)
     {
-        // Between two looks: what was unfinished in both, and is not open in between, nobody was working on.
+        // Read the metadata before and after the journal. A volume is abandoned only if it is unfinished in both reads and has no open
+        // operation in between.
         var before = await look();
         var open = (await openNow(before)).ToHashSet();
         var after = await look();
@@ -57,7 +57,7 @@ sealed record GarbageFacts(
             }));
     }
 
-    /// <summary>oVirt's own mark of a slot that was given back is none.</summary>
+    /// <summary>Whether the slot contains a description. oVirt's marker for a cleared slot does not count.</summary>
     public static bool HasText(SlotReading slot) => slot.Error is not (SlotError.Empty or SlotError.Cleared) || slot.Agreement != SlotAgreement.NoRecord;
 
     static async Task<ImmutableArray<TOut>> EachAsync<TIn, TOut>(IReadOnlyList<TIn> all, Func<TIn, Task<TOut>> read)

@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Xleases;
 
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 
-/// <summary>Judges what is there. Pure; what is not proven to be nobody's is only reported.</summary>
+/// <summary>Finds garbage, without I/O. Anything that is not proven to be unused is only reported.</summary>
 static class GarbageSurvey
 {
     public static IReadOnlyList<Garbage> Of(GarbageFacts facts) =>
@@ -38,7 +38,7 @@ static class GarbageSurvey
             || (volume.Tags.Initializing && volume.Tags.Image is not null);
         if (hasInconsistentTags)
         {
-            // Whoever wrote these wrote something else than an operation that was interrupted.
+            // An interrupted operation cannot have left these tags.
             return Left("its tags contradict that, each other, or those of another LV: check them (lvs -o +tags)");
         }
         if (facts.Open.Contains(volume.Uuid))
@@ -51,10 +51,10 @@ static class GarbageSurvey
         }
         if (!volume.Tags.Initializing && volume.Tags.Slot is null)
         {
-            // R10: without the slot no map can say who uses it.
+            // R10: activation maps are indexed by slot, so the volume's users cannot be determined.
             return Left("it has no MD_ tag, so it is unknown whether a host uses it");
         }
-        // R11: also the map of a host that does not live keeps it.
+        // R11: even a dead host's map entry keeps the volume.
         return volume.Tags.Slot is { } slot && facts.Maps.UsersOf(slot) is { Count: > 0 } users
             ? Left($"{Say(users)}: see 'spm host list'")
             : new Garbage.Leftover(volume, $"{what}, no operation on it is open, and no host uses it");
@@ -78,7 +78,7 @@ static class GarbageSurvey
             }
             else if (users.Any(user => user.Use != SlotUse.Unreadable && !OfflineHostIds.IsOffline(user.Host, null)))
             {
-                // R11: a volume that the metadata have lost may still be written to.
+                // R11: a host may still be writing to a volume that is missing from the metadata.
                 yield return new Garbage.Reported("slots", $"slot {slot.Slot}", $"no volume uses it, but {Say(users)}");
             }
         }
@@ -120,7 +120,7 @@ static class GarbageSurvey
             var map = facts.Maps.Of(host);
             if (!map.IsReadable)
             {
-                // R11
+                // R11: an unreadable map counts as listing every volume.
                 yield return new Garbage.Reported(
                     "activation", $"host id {host}",
                     $"its activation map is damaged ({Explanation.Of(map.Parts.First(part => part.Sector is null).Error)}), so every " +

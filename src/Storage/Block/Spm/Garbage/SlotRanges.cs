@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Spm.Garbage;
 
-/// <summary>Slots in words: <c>slots 3–5, 9</c>.</summary>
+/// <summary>Formats slot numbers as ranges: <c>slots 3–5, 9</c>.</summary>
 static class SlotRanges
 {
     public static string Say(IEnumerable<int> slots)

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
-/// <summary>A pool on a volume group that a volume leaves.</summary>
+/// <summary>A block domain as the source of a move.</summary>
 sealed class VolumeGroupSource(SpmTerm term, VolumeGroupWork work, VolumeRemoval removal, RequestId? request)
     : MoveSource(work, term.Journal, request)
 {

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
-/// <summary>A pool on a volume group that a volume comes to.</summary>
-/// <param name="request">R24: under which id the journal remembers that it arrived.</param>
+/// <summary>A block domain as the destination of a move.</summary>
+/// <param name="request">R24: the request id under which the journal records the arrival.</param>
 sealed class VolumeGroupTarget(SpmTerm term, VolumeGroupWork work, VolumeRemoval removal, VolumeCreation creation, RequestId? request = null) : MoveTarget(work)
 {
     public override Guid Domain => term.Domain.Uuid;
@@ -14,7 +14,9 @@ sealed class VolumeGroupTarget(SpmTerm term, VolumeGroupWork work, VolumeRemoval
     public override Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop) =>
         creation.ReceiveAsync(new ImageOrigin.Arrival(from, volume, fill), stop);
 
-    /// <summary>Slots first, so that a crash leaves the tag.</summary>
+    /// <summary>
+    /// Makes the copies usable. The slots are written first, so that after a crash the tags still show an incomplete move.
+    /// </summary>
     public override async Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain)
     {
         foreach (var volume in chain)

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
-/// <summary>Work on volumes that are LVs: held by entries in the activation map, changed by commits and in their slots.</summary>
+/// <summary>Image operations on LVs. Activation map entries hold the volumes; commits and slot writes change them.</summary>
 sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> generation, Func<int, Task<string>> hostName, VolumeRemoval removal) : ImageWork(term.Journal, term.Fence)
 {
     public override long ExtentBytes => term.Volumes.Group.ExtentSizeBytes;
@@ -19,8 +19,10 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
 
     public override Task RefreshAsync(VolumeInfo volume) => volume.Tags.Slot is { } slot ? term.Volumes.RefreshSlotAsync(slot) : Task.CompletedTask;
 
-    /// <summary>R10, R13: entries of ours in the activation map first, then every other map: of this work and an activation that begins at
-    /// the same time at most one goes on.</summary>
+    /// <summary>
+    /// R10, R13: writes this host's activation map entries and then reads the other maps, so that this operation and a concurrent
+    /// activation cannot both proceed.
+    /// </summary>
     public override async Task<IAsyncDisposable> HoldAsync(IReadOnlyList<VolumeInfo> volumes)
     {
         var holds = new Holds();
@@ -42,7 +44,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
                         : $"volume {volume.Name} is active on {await hostName(other.Host)}; deactivate it there first.",
                         SlotUser.Fenceable(all));
                 }
-                // Read again under our entry: memory may be older than the LUN.
+                // Reread the slot while holding the entry, because the cached copy may be stale.
                 await term.Volumes.RefreshSlotAsync(volume.Tags.Slot.Value);
             }
             // R34: until the hold, a guest could write to extents that only a successor knows of.
@@ -90,7 +92,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
         await removal.Freed(before);
     }
 
-    /// <summary>The slot first: its word counts.</summary>
+    /// <summary>Sets the parent in the slot first, because the slot takes precedence over the tag.</summary>
     public override async Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent)
     {
         volume = await WriteSlotAsync(volume, slot => slot with { Parent = parent });
@@ -142,7 +144,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
                 }
                 catch (Exception error) when (error is IOException or Refusal)
                 {
-                    // The others must be given back, too; adopting the host id clears what stays.
+                    // Release the other holds anyway. A leftover entry is cleared when this host next acquires its host id.
                     failed.Add(error);
                 }
             }

@@ -2,15 +2,17 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
-/// <summary>A creation is taken back: nobody was told of the volume, and only its caller knows whether it is still wanted.</summary>
+/// <summary>
+/// Rolls back an interrupted creation. It was never acknowledged, and only its caller knows whether the volume is still wanted.
+/// </summary>
 /// <remarks>
 /// <code>
-/// the LV is gone                         undone
-/// it carries OVIRT_VOL_INITIALIZING      removed once no activation map names its slot (R10, R13: a write of its image may be on its way), undone
-/// it does not                            done: the commit of the final tags took effect
+/// the LV does not exist            undone
+/// tagged OVIRT_VOL_INITIALIZING    undone: removed once no map lists its slot, as writes may be in flight (R10, R13)
+/// otherwise                        done: the final tags were committed
 /// </code>
 /// </remarks>
-/// <param name="tidy">Called when one was taken back: it may have been a snapshot, whose parent is a leaf again.</param>
+/// <param name="tidy">Called after a rollback, because the parent of a removed snapshot layer becomes a leaf again.</param>
 sealed class CreateRule(SpmTerm term, VolumeRemoval removal, Func<Task> tidy) : IRecoveryRule
 {
     public OperationKind Kind => OperationKind.Create;

@@ -2,14 +2,14 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
-/// <summary>A raw extend goes on from what the slot says; a volume that a guest uses keeps its extents behind its capacity.</summary>
+/// <summary>Resumes an interrupted extend of a raw volume from the capacity in its slot, unless the volume is active.</summary>
 /// <remarks>
 /// <code>
-/// the volume is gone                    undone
-/// its capacity is what was asked for    done: zeros came before it, and what a guest has written since must not be zeroed
-/// a guest has it                        undone: the extents stay with the LV, where no guest sees them, and the next extend zeroes them
-/// a former SPM's entry is in a map      waits: its zeros may be on their way (R13)
-/// otherwise                             LV, zeros, capacity again: done
+/// the volume does not exist         undone
+/// it has the requested capacity     done: zeroing had completed, and later guest data must not be zeroed
+/// it is active                      undone: the new extents stay hidden beyond the capacity; the next extend zeroes them
+/// a former SPM's map lists it       waits: that SPM's zeros may still be in flight (R13)
+/// otherwise                         done: extends the LV, zeroes it and sets the capacity again
 /// </code>
 /// </remarks>
 sealed class ExtendRawRule(SpmTerm term, ActivationMaps maps, VolumeExtension extension) : IRecoveryRule

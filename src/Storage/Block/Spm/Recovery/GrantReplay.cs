@@ -1,10 +1,10 @@
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
-/// <summary>R6b: makes the changes of lost commits again, extent by extent where they were.</summary>
-/// <remarks>A guest may have written into what it was given; the same place is the only right one. What does not fit exactly is not guessed.</remarks>
+/// <summary>R6b: replays the allocations of lost commits from the journal, with exactly the same extents.</summary>
+/// <remarks>A guest may already have written to those extents, so no others will do. Any mismatch fails the replay.</remarks>
 static class GrantReplay
 {
-    /// <returns>Why it cannot be done, for people; null when the draft has it all.</returns>
+    /// <returns>An error message; null if every commit was applied to the draft.</returns>
     public static string? Apply(VolumeGroupDraft draft, IReadOnlyList<JournalBlock> lost, DateTimeOffset now, string host)
     {
         if (Gap(draft.From, lost) is { } missing)
@@ -42,14 +42,14 @@ static class GrantReplay
         _ => throw new InvalidOperationException("nothing else changes the group"),
     };
 
-    /// <summary>A commit that the journal does not show may have given extents away: they would count as free.</summary>
+    /// <summary>Reports a gap in the journal's commits. The extents that a missing commit allocated would wrongly count as free.</summary>
     static string? Gap(VolumeGroup found, IReadOnlyList<JournalBlock> lost)
     {
         var (epoch, next) = (found.Epoch ?? 0, found.Seqno + 1ul);
         foreach (var block in lost)
         {
             var (at, seqno) = (block.Position.Epoch, block.Commit!.Value.Seqno);
-            // R3: where a takeover on exactly this text went.
+            // R3: a takeover from the previous text advances the seqno by two per epoch.
             var expected = at == epoch ? next : next - 1 + 2 * (at - epoch);
             if (seqno != expected)
             {

@@ -1,15 +1,17 @@
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
-/// <summary>R6b: after an unclean end the headers may name less than was acknowledged; the journal then knows the text and where it lies.</summary>
+/// <summary>
+/// R6b: if late writes have reverted or destroyed the headers, points them back to the newest intact text that the journal records.
+/// </summary>
 /// <remarks>
-/// A text is named again only if the journal shows that its SPM went on after it, this node has read it, or no header can be read at all,
-/// and only if every byte of it is there. A foreign text is never replaced by this (R22): whoever put it there may have meant it.
+/// A text is restored only if it is intact, and the journal shows that its SPM continued after it, this node has read it, or no copy is
+/// readable. A foreign text is never replaced, because it may be intentional (R22).
 /// </remarks>
 static class HeaderRescue
 {
-    /// <param name="read">What the headers lead to.</param>
-    /// <param name="journal">Judged by the text of <paramref name="read"/>.</param>
-    /// <returns>What was named again, for people; null when nothing was.</returns>
+    /// <param name="read">The metadata that the headers currently point to.</param>
+    /// <param name="journal">The journal, evaluated against the text of <paramref name="read"/>.</param>
+    /// <returns>A message that describes the repair; null if none was made.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<string?> RestoreAsync(PoolDomain domain, VolumeGroupRead read, JournalReading journal, PoolFence fence)
     {

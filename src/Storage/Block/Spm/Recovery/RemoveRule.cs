@@ -2,18 +2,18 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Block.Spm.Recovery;
 
-/// <summary>A removal goes on, as its caller wanted; when somebody uses the volume after all, its mark is taken back.</summary>
+/// <summary>Completes an interrupted deletion, or removes the deletion mark if the volume turns out to be in use.</summary>
 /// <remarks>
 /// <code>
-/// the LV is gone               done
-/// marked, no map names it      removed, done
-/// marked, in use somewhere     the mark is taken back, undone: as the removal itself would have
-/// marked, with a child         waits for the child, which goes first; a child that stays keeps it: taken back, undone
-/// marked for wiping            zeros again, removed, done; whoever uses it is waited for: part of it may be zeros already
-/// not marked                   undone
+/// the LV does not exist     done
+/// marked, in no map         done: removed
+/// marked, in use            undone: unmarked, as the original deletion would have done
+/// marked, with a child      waits if a child is marked, too; otherwise undone: unmarked
+/// marked for wiping         done: zeroed again and removed; waits for any user, as it may be partly zeroed
+/// not marked                undone
 /// </code>
 /// </remarks>
-/// <param name="childLeft">As for <see cref="CreateRule"/>.</param>
+/// <param name="childLeft">Called with the volume's parent, which may have become a leaf again.</param>
 sealed class RemoveRule(SpmTerm term, VolumeRemoval removal, OperationKind kind = OperationKind.Remove, Func<Guid, Task>? childLeft = null, Func<VolumeInfo, IDisposable>? locks = null) : IRecoveryRule
 {
     public OperationKind Kind => kind;
@@ -23,7 +23,7 @@ sealed class RemoveRule(SpmTerm term, VolumeRemoval removal, OperationKind kind 
         var volume = term.Volumes.Find(operation.Volume);
         if (volume is not null && volume.Tags.Removal != RemovalMark.None)
         {
-            // Volumes that were to go together, as a chain that was moved: never the parent before what is read through it.
+            // When a chain is deleted as a whole, as after a move, children must be removed before their parent.
             var children = ImageChain.ChildrenOf(volume.Uuid, term.Volumes.View().Volumes);
             if (children.Any(child => child.Tags.Removal != RemovalMark.None))
             {

@@ -33,7 +33,7 @@ sealed class SpmTerm : ITerm
 
     public Task RunAsync() => Worker.RunAsync();
 
-    /// <param name="what">What is not done if the change is refused.</param>
+    /// <param name="what">The start of the error message, such as "volume X was not extended".</param>
     /// <returns>The group as it was committed.</returns>
     public async Task<VolumeGroup> CommitAsync(
         string description, string what, Func<VolumeGroupDraft, EditOutcome> apply, params IEnumerable<JournalRecord> records) =>
@@ -42,7 +42,7 @@ sealed class SpmTerm : ITerm
 
     public void StopAccepting() => Worker.StopAccepting();
 
-    /// <summary>Takes the pool over: reads every copy, commits under the new epoch, then learns what the slots say.</summary>
+    /// <summary>Takes over the pool: reads every metadata copy, commits under the new epoch, and then loads the slots.</summary>
     /// <param name="terms">As in <see cref="TermPlan.MakeAsync"/>.</param>
     public static async Task<TermStart> BeginAsync(
         PoolDomain domain, PoolFence fence, TimeProvider clock, string host, PoolCounters counters, OpenTerms? terms = null)
@@ -82,7 +82,7 @@ sealed class SpmTerm : ITerm
             var plan = new TermPlan(TermTags.None);
             switch (await store.TakeOverAsync(fence, domain.Seen.Known, ForeignTextCheck.Lost, async found =>
             {
-                // A late header may have landed since: it decides what the predecessor's last commit was.
+                // A late header may have landed since the journal was read, which changes the predecessor's last commit.
                 if (found.Version != judgedBy)
                 {
                     before = await place.ReadAsync(found);
@@ -98,7 +98,7 @@ sealed class SpmTerm : ITerm
                         $"{lost.Count} commits after {found.Version} were acknowledged, but their metadata was lost: " +
                         "replayed from the journal (R6b)");
                 }
-                // R22: a journal that has seen this epoch, or one above it, would have two logs that look alike.
+                // R22: the epoch must exceed every epoch in the journal, or the logs of two terms could not be told apart.
                 return new TakeOverBasis(
                     journal,
                     above >= fence.Epoch ? $"the journal has a higher epoch, {above}"
@@ -149,7 +149,10 @@ sealed class SpmTerm : ITerm
         }
     }
 
-    /// <summary>R6b. R22: a foreign text is what somebody wanted, whatever the journal knows.</summary>
+    /// <summary>
+    /// R6b: the acknowledged commits that are missing from the metadata. None are replayed on a foreign text, which may be intentional
+    /// (R22).
+    /// </summary>
     static IReadOnlyList<JournalBlock> Lost(JournalReading journal, VolumeGroup found, bool headersLost) =>
         found.HasTripwire ? journal.LostAbove(found.Epoch ?? 0, found.Seqno, headersLost) : [];
 }

@@ -3,7 +3,7 @@ using OvirtSpm.Leases.Resource;
 namespace OvirtSpm.Storage.Block.Spm.Terms;
 
 /// <summary>Whether a term is closed, open or interim. That is decided at the takeover; a change takes a new term.</summary>
-/// <param name="Tags">What the takeover commits.</param>
+/// <param name="Tags">The tags that the takeover commits.</param>
 /// <param name="WasFalselySuspected">The last deposed SPM turned out to be alive.</param>
 sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
 {
@@ -58,7 +58,8 @@ sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
         var owner = await terms.JudgeAsync(Tags.Open!, worker.Current.Tags);
         if (owner == DeposedOwner.Gone)
         {
-            // Any host can read a resignation, but the next SPM may not have watched the silence for as long as this one.
+            // Commit this finding: any host can read a resignation, but the next SPM may not have watched the deposed host for long enough
+            // to prove it dead.
             await worker.SubmitAsync("end the interim", draft => draft.ChangeVgTags([.. draft.Tags.Where(TermTags.Is)], []));
         }
         return owner != DeposedOwner.MayWrite;

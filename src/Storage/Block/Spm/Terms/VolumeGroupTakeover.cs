@@ -2,8 +2,8 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Block.Spm.Terms;
 
-/// <summary>Takes a pool on a volume group over.</summary>
-/// <param name="host">Its name, for the metadata's text.</param>
+/// <summary>Starts SPM terms in a block domain.</summary>
+/// <param name="host">This host's name, which is recorded in the metadata text.</param>
 sealed class VolumeGroupTakeover(PoolDomain domain, TimeProvider clock, string host, PoolCounters counters, OpenTerms? terms = null)
     : ITakeover
 {

@@ -2,19 +2,21 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
-/// <summary>One gate and its hold.</summary>
-/// <param name="StartBytes">Where it begins on the guest's disk.</param>
-/// <param name="Gate">Number of the device whose requests are counted.</param>
+/// <summary>A hold (the suspended map in which requests wait) and its gate (the map above it, which counts them).</summary>
+/// <param name="StartBytes">The offset in the guest's map at which this link starts.</param>
+/// <param name="Gate">The gate's device number.</param>
 internal sealed record TailLink(int Number, long StartBytes, string Gate);
 
-/// <summary>What the kernel has above a volume's own map. Pure.</summary>
-/// <param name="EndBytes">How far the guest's requests reach the volume, through the guest's map and every hold that lets them pass.</param>
-/// <param name="Links">In the guest's map the first, in its hold the second, and so on; only the last one may hold anything.</param>
-/// <param name="IsDropped">The last one does not hold: what is behind the end fails, and the guest's map is to end there.</param>
+/// <summary>An immutable model of the gates and holds between a guest's map and the volume's own map.</summary>
+/// <param name="EndBytes">The offset up to which the guest's requests reach the volume, directly or through resumed holds.</param>
+/// <param name="Links">
+/// The guest's map leads to the first link, its hold to the second, and so on. Only the last one can hold requests.
+/// </param>
+/// <param name="IsDropped">Nothing is held: requests beyond the end fail, and the guest's map should end there.</param>
 internal sealed record TailChain(long EndBytes, IReadOnlyList<TailLink> Links, bool IsDropped)
 {
-    /// <summary>Reads it back from the maps.</summary>
-    /// <returns>Null when it is not as we make it.</returns>
+    /// <summary>Reconstructs the chain from the kernel's maps.</summary>
+    /// <returns>Null if the maps do not have a layout that <see cref="TailStack"/> creates.</returns>
     public static TailChain? Read(MapState guest, string volume, IReadOnlyList<MapState> layers)
     {
         var links = new List<TailLink>();
@@ -23,7 +25,7 @@ internal sealed record TailChain(long EndBytes, IReadOnlyList<TailLink> Links, b
             return null;
         }
         var (end, firstGate) = TailTable.ShapeOf(guest.Live, volume);
-        // A gate leads to its hold, and the hold, once it passes, to the volume and the next gate.
+        // A gate maps to its hold. A resumed hold maps to the volume, followed by the next gate.
         for (var next = firstGate; next is not null;)
         {
             if (layers.FirstOrDefault(map => map.Number == next) is not { Live: [var through] } gate

@@ -2,15 +2,15 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
-/// <summary>What a volume needs whose writes wait behind its end.</summary>
-/// <param name="HoldLimit">R31: nothing waits longer.</param>
-/// <param name="Growth">Asked while something waits.</param>
+/// <summary>The settings and dependencies of a <see cref="TailedVolume"/>.</summary>
+/// <param name="HoldLimit">R31: how long a request may wait for space.</param>
+/// <param name="Growth">Requests an extend while a write is held.</param>
 internal sealed record TailOptions(TimeSpan HoldLimit, IGrowthRequests Growth, ExportMetrics? Metrics, ILogger Log)
 {
-    /// <summary>Between two looks: most of what a write waits for.</summary>
+    /// <summary>The interval between polls for held requests. It usually dominates the time that a write waits.</summary>
     public TimeSpan Look { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Between two questions, while the answer is <see cref="GrowthAnswer.Later"/>.</summary>
+    /// <summary>The delay before an extend request is retried after <see cref="GrowthAnswer.Later"/>.</summary>
     public TimeSpan AskAgainAfter { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <inheritdoc cref="ActiveVolume.NominalBytes"/>

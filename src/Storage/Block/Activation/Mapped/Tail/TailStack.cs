@@ -2,7 +2,10 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
-/// <summary>The maps above one volume's own: what its guests open, and behind the end a gate and a hold for each growth that the guest's map does not show yet.</summary>
+/// <summary>
+/// The maps above a volume's own map: the guest's map, a gate and hold at the volume's end, and one more pair for each extend that the
+/// guest's map does not reflect yet.
+/// </summary>
 /// <remarks>
 /// <code>
 /// guest   0 .. end         volume's own map
@@ -34,10 +37,10 @@ internal sealed class TailStack
         (_chain, _shaped, _allocatedBytes, _sizeBytes, _reserveBytes) = (chain, shaped, allocatedBytes, sizeBytes, reserveBytes);
     }
 
-    /// <summary>Where the guest's writes wait, or fail.</summary>
+    /// <summary>The offset beyond which the guest's writes are held, or fail.</summary>
     public long EndBytes => _chain.EndBytes;
 
-    /// <summary>Nothing is held then.</summary>
+    /// <summary>The guest's map is read-only, and holds no requests.</summary>
     public bool IsReadOnly { get; private set; }
 
     public long SizeBytes => _sizeBytes;
@@ -52,22 +55,22 @@ internal sealed class TailStack
 
     public bool IsShaped => _shaped == (_chain.EndBytes, HeldGate(_chain));
 
-    /// <summary>R15: the volume has this much more than its guest is let write, or will from its next growth on.</summary>
+    /// <summary>R15: the space that is kept beyond the guest's writable end. A volume that lacks it gets it with the next extend.</summary>
     public long ReserveBytes => _reserveBytes ?? 0;
 
-    /// <summary>Nothing leads behind the end of the guest's map, so that nothing can keep a change of it waiting.</summary>
+    /// <summary>The guest's map ends without a gate, so no held request can block a reload of its table.</summary>
     public bool EndsGuest => _shaped.Gate is null;
 
     public InFlight Waiting => HeldGate(_chain) is { } gate ? _mapper.InFlight(gate) : default;
 
-    /// <summary>Above a volume's own map, of which nobody else has anything open.</summary>
-    /// <param name="writtenBytes">Nothing behind them is in use.</param>
+    /// <summary>Creates the stack above a volume's own map, which no program may have open.</summary>
+    /// <param name="writtenBytes">The end of the data in use.</param>
     public static TailStack Make(
         IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long writtenBytes, long sizeBytes, long reserveBytes,
         bool readOnly = false, Func<long>? nominalBytes = null)
     {
         var (guest, own) = (TailLayers.GuestOf(volume), Require(mapper, volume.Uuid));
-        // R15: as much of its last extent as its guest has not written to.
+        // R15: the reserve is the part of the last extent that the guest has not written to.
         var writable = TailTable.WritableBytes(allocatedBytes, reserveBytes, nominalBytes?.Invoke());
         var end = Math.Min(allocatedBytes, Math.Max(writable, CowSizes.RoundUp(writtenBytes, LargestSectorBytes)));
         var chain = new TailChain(end, [], IsDropped: true);
@@ -81,9 +84,11 @@ internal sealed class TailStack
         return stack;
     }
 
-    /// <summary>As an earlier life of this node left it, below whoever has it open: what waits there waits on.</summary>
-    /// <param name="reserveBytes">Null: it holds nothing from now on.</param>
-    /// <returns>Null when it is not as we make it.</returns>
+    /// <summary>
+    /// Adopts the stack that a previous node process left under a running guest. Held requests stay held unless space is available.
+    /// </summary>
+    /// <param name="reserveBytes">Null to stop holding writes.</param>
+    /// <returns>Null if the maps do not have a layout that this class creates.</returns>
     public static TailStack? Restore(
         IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long sizeBytes, long? reserveBytes, Func<long>? nominalBytes = null)
     {
@@ -99,7 +104,7 @@ internal sealed class TailStack
         stack._readableBytes = guest.Live[0].Type == "delay" ? guest.Live[0].LengthSectors * TailTable.SectorBytes : 0;
         if (guest.HasInactive)
         {
-            // Killed between load and resume: what waits to be made live has maps open that are to go.
+            // The node was killed between load and resume. Replace the inactive table, which keeps obsolete maps open.
             mapper.Load(guest.Uuid, guest.Live, guest.ReadOnly);
         }
         if (!chain.IsDropped)
@@ -111,7 +116,7 @@ internal sealed class TailStack
             }
             if (!hold.IsSuspended)
             {
-                // Killed while it failed what was held.
+                // The hold was left resumed, by the guard or by a node that was killed while failing the held requests.
                 mapper.Suspend(hold.Uuid);
             }
         }
@@ -121,12 +126,12 @@ internal sealed class TailStack
         {
             stack.Drop();
         }
-        // Killed between the growth of the volume's own map and this one's, or it dropped what it held when it ended.
+        // Catch up if the node was killed after extending only the volume's own map, or dropped the hold when it shut down.
         stack.Grown(allocatedBytes);
         return stack;
     }
 
-    /// <summary>Is a volume's guest map still in the form that <see cref="StandBy"/> gave it?</summary>
+    /// <summary>Whether a volume's guest map still has the layout that <see cref="StandBy"/> gave it.</summary>
     public static bool WasStandby(IDeviceMapper mapper, MapIdentity volume) =>
         mapper.Find(TailLayers.GuestOf(volume).Uuid) is { HasLive: true } guest && mapper.Find(volume.Uuid) is { } own
         && TailTable.ShapeOf(guest.Live, own.Number) is (0, not null);
@@ -156,13 +161,15 @@ internal sealed class TailStack
         TailRemoval.RemoveEach(_mapper, [.. before.Links.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
     }
 
-    /// <summary>The volume's own map has grown: what waits and fits goes on, the rest waits behind the new end.</summary>
+    /// <summary>
+    /// Follows an extend of the volume's own map. Held requests that fit proceed; the others are held beyond the new end.
+    /// </summary>
     public void Grown(long allocatedBytes)
     {
         _allocatedBytes = allocatedBytes;
         if (!IsStandby)
         {
-            // R15: the last extent is kept for the time when there is no answer, unless the guest was let into it already.
+            // R15: keep the last extent as the reserve, except for any part that the guest could already write to.
             Open(allocatedBytes >= _sizeBytes ? _sizeBytes
                 : Math.Max(_chain.EndBytes, TailTable.WritableBytes(allocatedBytes, ReserveBytes, _nominalBytes?.Invoke())));
         }
@@ -186,13 +193,16 @@ internal sealed class TailStack
         }
         catch
         {
-            // What waits is still where it was, and is looked for there. The fresh maps go with the volume, or the node's next life.
+            // The requests are still in the old hold, so keep tracking it. Deactivation or a restart of the node removes the new maps.
             _chain = before;
             throw;
         }
     }
 
-    /// <summary>The new table is loaded. The caller resumes the guest's map, which waits for everything that is under way, and then calls <see cref="Reshaped"/>.</summary>
+    /// <summary>
+    /// Loads the new table of the guest's map. The caller then calls <see cref="Resume"/>, which waits for all I/O in flight, and
+    /// <see cref="Reshaped"/>.
+    /// </summary>
     public TailChain BeginReshape()
     {
         _mapper.Load(_guest.Uuid, GuestTable(_chain), IsReadOnly);
@@ -201,7 +211,7 @@ internal sealed class TailStack
 
     public void Resume() => _mapper.Resume(_guest.Uuid);
 
-    /// <summary>All three at once.</summary>
+    /// <summary>Runs all three steps of a reshape synchronously.</summary>
     public void Reshape()
     {
         var to = BeginReshape();
@@ -209,7 +219,7 @@ internal sealed class TailStack
         Reshaped(to);
     }
 
-    /// <summary>Nothing leads through the former gates any more.</summary>
+    /// <summary>Completes a reshape by removing the gates and holds that the new table bypasses.</summary>
     public void Reshaped(TailChain to)
     {
         _shaped = (to.EndBytes, HeldGate(to));
@@ -218,7 +228,7 @@ internal sealed class TailStack
         TailRemoval.RemoveEach(_mapper, [.. gone.SelectMany(link => new[] { GateOf(link), HoldOf(link) })]);
     }
 
-    /// <summary>R15: what waits goes into the reserve; what is behind that fails, and so will every later write until there is space.</summary>
+    /// <summary>R15: releases the held requests into the reserve. Requests beyond it fail until the volume is extended.</summary>
     public void Drop()
     {
         if (HeldGate(_chain) is not null && !IsStandby)
@@ -229,7 +239,7 @@ internal sealed class TailStack
         }
     }
 
-    /// <summary>Another access or size: every hold has the size in it, so they go and one is made anew.</summary>
+    /// <summary>Changes the access mode or the size. The holds' tables depend on the size, so they are replaced.</summary>
     public void Turn(bool readOnly, long sizeBytes)
     {
         if (IsStandby)
@@ -248,7 +258,7 @@ internal sealed class TailStack
             Reshape();
         }
         (IsReadOnly, _sizeBytes) = (readOnly, sizeBytes);
-        // Else nothing changed, and a reshape would wait for writes that are held.
+        // If a gate remains, the size is unchanged, and a reshape here would wait for held writes.
         if (EndsGuest)
         {
             Grown(_allocatedBytes);
@@ -256,7 +266,7 @@ internal sealed class TailStack
         }
     }
 
-    /// <summary>Fails what waits, and holds again.</summary>
+    /// <summary>Fails the held requests, and suspends the hold again.</summary>
     public void Fail()
     {
         if (!_chain.IsDropped)
@@ -266,8 +276,10 @@ internal sealed class TailStack
         }
     }
 
-    /// <summary>Holds again what somebody else let go: a guard that took this node for dead, or a person with 'dmsetup resume'.</summary>
-    /// <returns>Somebody did.</returns>
+    /// <summary>
+    /// Suspends the hold again if it was resumed externally: by a guard that presumed this node dead, or with 'dmsetup resume'.
+    /// </summary>
+    /// <returns>True if the hold had been resumed.</returns>
     public bool HoldAgain()
     {
         if (_chain.IsDropped || _mapper.Find(HoldOf(_chain.Links[^1])) is not { IsSuspended: false, Live: [{ Type: "error" }] } hold)
@@ -281,7 +293,7 @@ internal sealed class TailStack
     /// <summary>A program has opened the hold itself, as <c>parted -l</c> does. No gate counts its reads.</summary>
     public bool HasStrayOpener() => !_chain.IsDropped && _mapper.Find(HoldOf(_chain.Links[^1])) is { OpenCount: > 1 };
 
-    /// <summary>R11: whoever has it open gets errors from now on, and what waits does, too.</summary>
+    /// <summary>R11: fails the held requests, and all further I/O to the stack's maps.</summary>
     public static void CutOff(IDeviceMapper mapper, string volumeUuid)
     {
         FailAll(mapper, volumeUuid);
@@ -291,7 +303,7 @@ internal sealed class TailStack
         }
     }
 
-    /// <summary>R17: nobody stands behind it who could let what waits go on.</summary>
+    /// <summary>R17: fails the held requests of a volume that this node is not serving.</summary>
     public static void FailAll(IDeviceMapper mapper, string volumeUuid)
     {
         foreach (var hold in LayersOf(mapper, volumeUuid).Where(map => TailLayers.IsHold(map.Uuid) && map.Live is [{ Type: "error" }]))
@@ -309,13 +321,15 @@ internal sealed class TailStack
     private void LetPass(TailChain held, long end, string? gate)
     {
         var hold = HoldOf(held.Links[^1]);
-        // R17: what waits is its opener's, who cannot go while it does.
+        // R17: held requests proceed only while the guest's map is open, so that those of a dead guest never reach the volume.
         var mayPass = end > held.EndBytes && (_mapper.Find(_guest.Uuid) is { OpenCount: > 0 } || _mapper.InFlight(held.Links[^1].Gate).IsNone);
         _mapper.Load(hold, mayPass ? TailTable.Passing(_number, held.EndBytes, end, gate, _sizeBytes) : TailTable.Nothing(_sizeBytes - held.EndBytes), readOnly: false);
         _mapper.Resume(hold);
     }
 
-    /// <summary>A fresh hold at <paramref name="end"/>, where there is anything behind it.</summary>
+    /// <summary>
+    /// Adds a hold at <paramref name="end"/>, unless the volume is at its maximum size, is read-only, or holds no writes.
+    /// </summary>
     private void Hold(long end)
     {
         if (end >= _sizeBytes || _reserveBytes is null || IsReadOnly)
@@ -332,7 +346,7 @@ internal sealed class TailStack
         var number = _chain.Links.Select(link => link.Number).DefaultIfEmpty(0).Max() + 1;
         while (_mapper.Find(TailLayers.HoldOf(_volume, number).Uuid) is not null || _mapper.Find(TailLayers.GateOf(_volume, number).Uuid) is not null)
         {
-            // It could not be removed: somebody looked at it.
+            // An old map with this number still exists, because a program had it open when it was to be removed.
             number++;
         }
         var (gate, hold) = (TailLayers.GateOf(_volume, number), TailLayers.HoldOf(_volume, number));

@@ -2,7 +2,7 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
-/// <summary>What is to be done next about the end of a volume.</summary>
+/// <summary>The next action on a volume's <see cref="TailStack"/>.</summary>
 internal enum TailStep
 {
     Nothing,
@@ -10,34 +10,40 @@ internal enum TailStep
     /// <summary>Ask the SPM for space.</summary>
     Ask,
 
-    /// <summary>Let the guest's map lead to the volume as far as it reaches, and remove what is not between them any more.</summary>
+    /// <summary>Map the guest's device directly to the volume up to the current end, and remove the bypassed gates and holds.</summary>
     Reshape,
 
-    /// <summary>Let what waits go into the reserve, and hold nothing from then on: the guest meets the end of its device, and pauses.</summary>
+    /// <summary>
+    /// Release the held requests into the reserve, and stop holding. The guest then gets ENOSPC at the end of its device, and pauses.
+    /// </summary>
     Drop,
 
-    /// <summary>Fail what waits, and hold again.</summary>
+    /// <summary>Fail the held reads, and suspend the hold again.</summary>
     FailReads,
 
-    /// <summary>The same in standby, for requests that a switchover does not explain.</summary>
+    /// <summary>In standby, fail the held requests that cannot belong to a migration's switchover.</summary>
     FailStray,
 }
 
-/// <summary>What a look at it shows.</summary>
-/// <param name="Waiting">Behind the end, in the last gate.</param>
-/// <param name="WaitedFor">Since when something has waited there without a break.</param>
-/// <param name="IsShaped">The guest's map leads straight to the volume as far as it reaches, and to what is behind it now.</param>
-/// <param name="IsDropped">Nothing is held: what is behind the end fails.</param>
-/// <param name="Reshaping">For how long the guest's map has waited for its new table; null when it does not.</param>
-/// <param name="PoolFull">The SPM said so since something waits.</param>
+/// <summary>The polled state of a <see cref="TailStack"/>, from which the next step is decided.</summary>
+/// <param name="Waiting">The requests that are held beyond the end, as counted by the last gate.</param>
+/// <param name="WaitedFor">How long writes have been held continuously, or reads if no write is held.</param>
+/// <param name="IsShaped">
+/// The guest's map leads directly to the volume up to the current end, and beyond it to the current gate, if any.
+/// </param>
+/// <param name="IsDropped">Nothing is held: requests beyond the end fail.</param>
+/// <param name="Reshaping">How long the guest's map has been waiting to switch tables; null if no reshape is running.</param>
+/// <param name="PoolFull">The SPM has reported a full pool since the wait began.</param>
 internal sealed record TailLook(InFlight Waiting, TimeSpan WaitedFor, bool IsShaped, bool IsDropped, TimeSpan? Reshaping, bool IsAsking, bool PoolFull)
 {
-    /// <summary>A write came behind the end in the instant between a look and the change of the guest's map, which waits for it, and everything the
-    /// guest does waits for that map. Longer than an answer of the SPM takes, so that usually it is just a growth.</summary>
+    /// <summary>
+    /// How long a held request may block a reshape. A write that arrives between the poll and the table switch blocks the switch, and with
+    /// it all guest I/O. This is longer than a typical extend, so such a write usually succeeds.
+    /// </summary>
     private static readonly TimeSpan ReshapePatience = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// G4: what a QEMU sends first at a switchover waits without a limit: a write on the destination, a read on the source.
+    /// G4: QEMU's first request at a switchover (a write on the destination, a read on the source) waits without a limit.
     /// </summary>
     public TailStep NextInStandby(TimeSpan holdLimit, bool holdsReads) =>
         !Waiting.IsNone && WaitedFor >= holdLimit && (holdsReads ? Waiting.Reads : Waiting.Writes) == 0 ? TailStep.FailStray
@@ -45,7 +51,7 @@ internal sealed record TailLook(InFlight Waiting, TimeSpan WaitedFor, bool IsSha
 
     public TailStep Next(TimeSpan holdLimit)
     {
-        // R16: its table is swapped only while nothing waits behind it: until that goes on, everything that the guest does would wait, too.
+        // R16: reload the guest's map only while nothing is held. The reload would wait for the held request, and block all guest I/O.
         if (Reshaping is null && !IsShaped && (IsDropped || Waiting.IsNone))
         {
             return TailStep.Reshape;
@@ -54,14 +60,14 @@ internal sealed record TailLook(InFlight Waiting, TimeSpan WaitedFor, bool IsSha
         {
             return TailStep.Nothing;
         }
-        // C7, R31: whatever waits ends, and nothing else waits for it.
+        // C7, R31: bound the time that a request is held, and the time that it blocks other I/O.
         var isLate = WaitedFor >= holdLimit || Reshaping >= ReshapePatience;
         if (Waiting.Writes == 0)
         {
-            // Whoever reads where nothing was ever written is not given space for it.
+            // Reads beyond the end never cause an extend.
             return isLate ? TailStep.FailReads : TailStep.Nothing;
         }
-        // R15
+        // R15: without an extend, the held writes are released into the reserve.
         return isLate || PoolFull ? TailStep.Drop : IsAsking ? TailStep.Nothing : TailStep.Ask;
     }
 }

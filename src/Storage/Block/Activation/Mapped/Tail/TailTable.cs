@@ -2,7 +2,9 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
-/// <summary>Tables of the maps above a volume's own. They name that map and each other, never a device of the pool: where bytes lie is decided in one place.</summary>
+/// <summary>
+/// Builds the tables of the maps above a volume's own. They never refer to a pool device, so only the volume's own map lists extents.
+/// </summary>
 internal static class TailTable
 {
     public const long SectorBytes = 512;
@@ -11,8 +13,8 @@ internal static class TailTable
     public static long WritableBytes(long allocatedBytes, long reserveBytes, long? nominalBytes) => allocatedBytes
         - (allocatedBytes == nominalBytes ? Math.Min(reserveBytes, CowSizes.RoundUp(allocatedBytes / 40, 64 << 10)) : reserveBytes);
 
-    /// <param name="volume">Number of the volume's own map.</param>
-    /// <param name="gate">What takes requests behind <paramref name="endBytes"/>; null: the device ends there.</param>
+    /// <param name="volume">The device number of the volume's own map.</param>
+    /// <param name="gate">The gate for requests beyond <paramref name="endBytes"/>; null if the device ends there.</param>
     public static IReadOnlyList<MapTarget> Guest(string volume, long endBytes, string? gate, long sizeBytes) => gate is null
         ? [Linear(0, endBytes, volume, 0)]
         : [Linear(0, endBytes, volume, 0), Linear(endBytes, sizeBytes - endBytes, gate, 0)];
@@ -28,7 +30,9 @@ internal static class TailTable
         }.Where(target => target.LengthSectors > 0),
     ];
 
-    /// <summary>How far a guest's map leads its writes straight to the volume, and the gate that takes the rest.</summary>
+    /// <summary>
+    /// Parses a guest's table: the offset up to which writes go directly to the volume, and the gate that receives the rest.
+    /// </summary>
     public static (long EndBytes, string? Gate) ShapeOf(IReadOnlyList<MapTarget> guest, string volume) => guest[0] switch
     {
         { Type: "delay" } both => (0, both.Parameters.Split(' ').ElementAtOrDefault(3)),
@@ -38,11 +42,13 @@ internal static class TailTable
 
     public static IReadOnlyList<MapTarget> Gate(string hold, long lengthBytes) => [Linear(0, lengthBytes, hold, 0)];
 
-    /// <summary>R14: of a map that is suspended. One of a device would let every flush of the guest wait; this one takes none.</summary>
+    /// <summary>
+    /// R14: the table of a suspended hold. With a linear table, every guest flush would hang; an error table receives no flushes.
+    /// </summary>
     public static IReadOnlyList<MapTarget> Nothing(long lengthBytes) => [new MapTarget(0, lengthBytes / SectorBytes, "error", "")];
 
-    /// <summary>What waits goes on into the volume, and behind that into the next gate.</summary>
-    /// <param name="gate">Null: every request there fails.</param>
+    /// <summary>The table of a resumed hold: maps requests to the volume up to the new end, and beyond it to the next gate.</summary>
+    /// <param name="gate">Null to fail the requests beyond the new end.</param>
     public static IReadOnlyList<MapTarget> Passing(string volume, long startBytes, long endBytes, string? gate, long sizeBytes)
     {
         var first = Linear(0, endBytes - startBytes, volume, startBytes);
@@ -50,7 +56,7 @@ internal static class TailTable
         return rest == 0 ? [first] : [first, gate is null ? new MapTarget(at / SectorBytes, rest / SectorBytes, "error", "") : Linear(at, rest, gate, 0)];
     }
 
-    /// <summary>The device that a line of it leads to; null when it leads nowhere.</summary>
+    /// <summary>The device of a linear target; null for other target types.</summary>
     public static string? DeviceOf(MapTarget target) => target.Type == "linear" ? target.Parameters.Split(' ')[0] : null;
 
     private static MapTarget Linear(long startBytes, long lengthBytes, string device, long offsetBytes) =>

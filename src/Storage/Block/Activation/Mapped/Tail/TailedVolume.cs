@@ -2,17 +2,18 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 
-/// <summary>A mapped volume whose guests' writes wait behind its end until it has grown.</summary>
+/// <summary>A mapped volume that holds writes beyond its end until it has been extended.</summary>
 /// <remarks>
-/// The kernel does all of a guest's I/O; this looks at what waits, asks for space, and lets it go on. When this process is killed, what waits
-/// waits for the next life of the node, or until the guard ends it; when it ends in order, nothing is held meanwhile and a guest meets the end of its device.
+/// The kernel performs all guest I/O; this class polls for held requests, requests extends, and releases them. If the process is killed,
+/// requests stay held until the node restarts or the guard fails them. After a clean shutdown nothing is held, and a write beyond the end
+/// fails with ENOSPC.
 /// </remarks>
 internal sealed class TailedVolume : IMappedVolume
 {
-    /// <summary>For the guest's requests that are under way: storage that does not answer must not keep a node from ending.</summary>
+    /// <summary>How long shutdown waits for the guest's I/O in flight. Unresponsive storage must not keep the node from exiting.</summary>
     private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(10);
 
-    /// <summary>Between looks for a hold that somebody else let go.</summary>
+    /// <summary>The interval between checks for a hold that another program has resumed.</summary>
     private static readonly TimeSpan HoldAgainAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>A scan tries several reads in a row, which need not each wait for the hold limit.</summary>
@@ -33,7 +34,7 @@ internal sealed class TailedVolume : IMappedVolume
     private volatile bool _closed;
     private string _said = "";
 
-    /// <summary>A cut that waits for the storage, and holds <see cref="_changing"/> meanwhile.</summary>
+    /// <summary>The latest cut-off. While it waits for the storage, it holds <see cref="_changing"/>.</summary>
     private volatile Task? _cutting;
 
     public TailedVolume(IDeviceMapper mapper, MappedVolume volume, TailStack stack, string path, TailOptions options, TimeProvider clock)
@@ -42,7 +43,7 @@ internal sealed class TailedVolume : IMappedVolume
         _running = RunAsync();
     }
 
-    /// <summary>Of the guest's map.</summary>
+    /// <summary>The path of the guest's map.</summary>
     public string SocketPath { get; }
 
     public SegmentTable Table => _volume.Table;
@@ -63,7 +64,7 @@ internal sealed class TailedVolume : IMappedVolume
 
     public async Task<GrowOutcome> GrowAsync(SegmentTable next)
     {
-        // The volume's own map first: everything above leads only to what that has (R12).
+        // Extend the volume's own map first, because the maps above it may refer only to space that it covers (R12).
         var outcome = await _volume.GrowAsync(next);
         if (outcome is not GrowOutcome.Grown grown)
         {
@@ -78,7 +79,7 @@ internal sealed class TailedVolume : IMappedVolume
             _stack.Grown(grown.AllocatedBytes);
             if (_stack is { EndsGuest: true, IsShaped: false } && _reshapingSince is null)
             {
-                // A guest that met the end is continued as soon as this returns, and would meet the same end again.
+                // Reshape synchronously: a paused guest is resumed as soon as this returns, and would hit the old end again.
                 _stack.Reshape();
             }
         });
@@ -150,7 +151,7 @@ internal sealed class TailedVolume : IMappedVolume
         }
     }
 
-    /// <summary>The node ends, and nobody would end what waits: R31.</summary>
+    /// <summary>R31: stops holding requests when the node shuts down, because nothing would release them afterwards.</summary>
     public async ValueTask DisposeAsync()
     {
         await EndAsync();
@@ -207,7 +208,7 @@ internal sealed class TailedVolume : IMappedVolume
             catch (Exception failed)
             {
                 Defects.Note(failed, "polling held writes");
-                // Whatever it was: nobody else would end what waits.
+                // Survive any exception, because this loop is what releases the held requests.
                 Say(failed.Message);
             }
             try
@@ -285,7 +286,10 @@ internal sealed class TailedVolume : IMappedVolume
         }
     }
 
-    /// <summary>R47. Not in standby, where the guest's first request may arrive at any moment and must not fail (G4).</summary>
+    /// <summary>
+    /// R47: fails the reads of a program that has opened the hold directly. Skipped in standby, where the guest's first request may arrive
+    /// at any moment and must not fail (G4).
+    /// </summary>
     private void FailStrayReads(long now)
     {
         if (_straySince is not { } since || _stack.IsStandby || _clock.GetElapsedTime(since, now) < _options.HoldLimit)
@@ -300,7 +304,10 @@ internal sealed class TailedVolume : IMappedVolume
         _stack.Fail();
     }
 
-    /// <summary>Not waited for while anything else is kept from happening: a write that came behind the end meanwhile must find somebody who lets it go.</summary>
+    /// <summary>
+    /// Resumes the guest's map in the background, outside the lock: a write that is held meanwhile blocks the resume, so the loop must be
+    /// able to release it.
+    /// </summary>
     private void Reshape()
     {
         var to = _stack.BeginReshape();
@@ -318,7 +325,7 @@ internal sealed class TailedVolume : IMappedVolume
             }
             catch (IOException failed)
             {
-                // It is tried again: the maps are as they were.
+                // The maps are unchanged, and the next poll retries.
                 Say(failed.Message);
                 await LockedAsync(() => _reshapingSince = null);
             }
@@ -357,7 +364,7 @@ internal sealed class TailedVolume : IMappedVolume
         catch (Exception failed)
         {
             Defects.Note(failed, "an extend for held writes");
-            // Whatever it was, what waits still waits and the limit still ends it; whoever answers logs its own failures.
+            // The requests stay held until the hold limit. The implementation of the port logs its own failures.
         }
         (_poolFull, _isAsking) = (answer == GrowthAnswer.PoolFull, false);
     }
@@ -367,7 +374,7 @@ internal sealed class TailedVolume : IMappedVolume
         await _changing.WaitAsync();
         try
         {
-            // The kernel may keep a caller waiting.
+            // Device-mapper calls can block.
             await Task.Run(change);
         }
         finally
