@@ -5,7 +5,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>What only btrfs can do: subvolumes, their snapshots and limits.</summary>
+/// <summary>The btrfs ioctls for subvolumes, snapshots and quotas.</summary>
 /// <remarks>
 /// Source: linux/btrfs.h, linux/fs.h, linux/fiemap.h. Offsets in bytes:
 /// <code>
@@ -27,7 +27,7 @@ static unsafe class BtrfsCalls
     const ulong ReadOnlyFlag = 2, EnableQuota = 1, LimitReferenced = 1;
     const uint NoCopyOnWrite = 0x0080_0000;
 
-    /// <summary>Of the root directory of every subvolume.</summary>
+    /// <summary>The inode number of every subvolume's root directory.</summary>
     const ulong SubvolumeInode = 256;
 
     public static void Create(string path) => Name(SubvolumeCreate, path, 0, $"{path} cannot be created");
@@ -38,7 +38,7 @@ static unsafe class BtrfsCalls
         Name(SnapshotCreate, to, source.Descriptor, $"{from} cannot be snapshotted");
     }
 
-    /// <returns>False: it is no subvolume, has others in it, or has reached its limit.</returns>
+    /// <returns>False if the path is not a subvolume, contains other subvolumes, or has reached its quota.</returns>
     public static bool TryDestroy(string path)
     {
         using var parent = new Folder(Path.GetDirectoryName(path)!);
@@ -82,7 +82,9 @@ static unsafe class BtrfsCalls
         throw Failed(Marshal.GetLastPInvokeError(), $"{path} cannot be made {(readOnly ? "read-only" : "writable")}");
     }
 
-    /// <summary>What is made in this empty directory is written in place. A file that has content cannot change this any more.</summary>
+    /// <summary>
+    /// Disables copy-on-write for files later created in this directory. A file that already has data cannot change this attribute.
+    /// </summary>
     public static void WriteInPlace(string folder)
     {
         using var open = new Folder(folder);
@@ -105,7 +107,7 @@ static unsafe class BtrfsCalls
         return Libc.ioctl(open.Descriptor, GetAttributes, &flags) == 0 && (flags & NoCopyOnWrite) != 0;
     }
 
-    /// <summary>The most that a subvolume may refer to, blocks that it shares included.</summary>
+    /// <summary>Limits the bytes that a subvolume may reference, including shared blocks. Enables quotas if necessary.</summary>
     public static void Limit(string path, long bytes)
     {
         using var folder = new Folder(path);
@@ -120,11 +122,11 @@ static unsafe class BtrfsCalls
         }
     }
 
-    /// <summary>One that is full cannot even be deleted.</summary>
+    /// <summary>Removes the quota limit, because a subvolume at its limit cannot be deleted.</summary>
     public static void Unlimit(string path)
     {
         using var folder = new Folder(path);
-        // Where nobody counts there is no limit, either.
+        // This fails if quotas are disabled, in which case there is no limit.
         _ = TryLimit(folder, path, ulong.MaxValue);
     }
 
@@ -134,7 +136,7 @@ static unsafe class BtrfsCalls
         return Libc.ioctl(folder.Descriptor, QgroupLimit, limit) == 0;
     }
 
-    /// <summary>Of the space that is set aside for each purpose, in bytes as they lie on the devices.</summary>
+    /// <summary>The allocated and used bytes of each block group type, not counting redundant copies.</summary>
     public static IReadOnlyList<SpaceUse> Spaces(string path)
     {
         const int slots = 32;
@@ -192,7 +194,7 @@ static unsafe class BtrfsCalls
         _ => new IOException($"{what}: {Errno.Text(errno)}.", errno),
     };
 
-    /// <param name="Flags">1 data, 2 system, 4 metadata; 0x170 and above: how often each byte is there.</param>
+    /// <param name="Flags">The block group type (1 data, 2 system, 4 metadata); higher bits give the RAID profile.</param>
     public readonly record struct SpaceUse(ulong Flags, long TotalBytes, long UsedBytes)
     {
         /// <summary>DUP, RAID1 or RAID10.</summary>
@@ -200,7 +202,7 @@ static unsafe class BtrfsCalls
 
         public bool IsMetadata => (Flags & 4) != 0;
 
-        /// <summary>Part of the metadata's space that btrfs keeps for itself: others meet a full disk where it begins.</summary>
+        /// <summary>The global reserve: metadata space that only btrfs itself may use.</summary>
         public bool IsReserve => Flags == 1UL << 49;
 
         public long RawBytes => IsReserve ? 0 : (Flags & Twice) != 0 ? 2 * TotalBytes : TotalBytes;

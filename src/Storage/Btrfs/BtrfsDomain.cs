@@ -3,17 +3,19 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>Makes and removes domains on btrfs.</summary>
+/// <summary>Creates and removes domains on btrfs.</summary>
 static class BtrfsDomain
 {
     const string Package = "btrfs-progs";
 
-    /// <param name="Device">Gets a new file system, which is mounted at the directory; null: the directory is on btrfs already.</param>
-    /// <param name="Wipe">Also when something is on the device, or an earlier domain in the directory.</param>
-    /// <param name="Kept">Where it stands what an earlier domain of this uuid had.</param>
+    /// <param name="Device">A device to format and mount at the directory; null if the directory is already on btrfs.</param>
+    /// <param name="Wipe">Format the device even if it contains data.</param>
+    /// <param name="Kept">
+    /// The directory of <see cref="KeptVolumes"/>, which lists the volumes of an earlier domain with this UUID; null for the default.
+    /// </param>
     public sealed record Options(Guid Uuid, StoreSettings Settings, string? Device, bool Wipe, string? Kept = null);
 
-    /// <returns>What a person has to do yet; null: nothing.</returns>
+    /// <returns>Instructions for a remaining manual step; null if there is none.</returns>
     public static async Task<string?> CreateAsync(string path, Options options)
     {
         if (options.Settings.Homes is { } given && (!Path.IsPathRooted(given) || !Directory.Exists(given)))
@@ -52,13 +54,13 @@ static class BtrfsDomain
         {
             NotesText.Write(places.KnownOf(lost.Uuid), lost);
         }
-        // Last: with it the domain is there.
+        // Write the domain file last, because it marks the domain as complete.
         NotesText.Write(places.Domain, new BtrfsDomainNotes(options.Uuid, BtrfsDomainNotes.CurrentVersion, Description: null, Space: null,
             Homes: null).With(options.Settings));
         return later;
     }
 
-    /// <summary>Removes a domain with all that is in it; the file system stays.</summary>
+    /// <summary>Removes a domain and all its volumes, but not the file system.</summary>
     public static async Task RemoveAsync(string path, bool yes, CancellationToken stop)
     {
         await using var store = await BtrfsStore.OpenAsync(path, null, stop);
@@ -76,7 +78,7 @@ static class BtrfsDomain
             }
         }
         var places = new BtrfsPlaces(path);
-        // First: without it the domain is not there any more, and what is left is only files.
+        // Delete the domain file first, so that an interrupted removal leaves no partial domain.
         File.Delete(places.Domain);
         foreach (var folder in (string[])[places.Volumes, places.Bases, places.Drafts, places.Gone])
         {

@@ -2,8 +2,8 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>Who a domain on btrfs is; stored.</summary>
-/// <param name="Space">As tags of a volume group have it.</param>
+/// <summary>The contents of <c>domain.json</c>: a btrfs domain's identity and settings.</summary>
+/// <param name="Space">The space rules, in the format of volume group tags.</param>
 sealed record BtrfsDomainNotes(Guid Uuid, int Version, string? Description, IReadOnlyList<string>? Space, string? Homes)
 {
     public const int CurrentVersion = 1;

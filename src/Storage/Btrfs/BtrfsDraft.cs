@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>A subvolume that nobody sees yet.</summary>
-/// <param name="onLeft">Told when it is to be removed.</param>
+/// <summary>A subvolume that is being prepared and is not yet visible as a volume.</summary>
+/// <param name="onLeft">Called after an unpublished draft has been deleted.</param>
 sealed class BtrfsDraft(BtrfsStore store, string place, VolumeNotes notes, Action onLeft) : IVolumeDraft
 {
     bool isPublished;

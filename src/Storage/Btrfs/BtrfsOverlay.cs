@@ -7,7 +7,7 @@ namespace OvirtSpm.Storage.Btrfs;
 static class BtrfsOverlay
 {
     /// <param name="subvolume">The volume's directory.</param>
-    /// <exception cref="Refusal">The volume has one.</exception>
+    /// <exception cref="Refusal">The volume has an external snapshot.</exception>
     public static async Task RefuseAsync(string subvolume, VolumeNotes volume)
     {
         if (volume.Content != VolumeContent.Disk || !Directory.Exists(subvolume))
@@ -16,7 +16,7 @@ static class BtrfsOverlay
         }
         foreach (var file in new DirectoryInfo(subvolume).EnumerateFiles())
         {
-            // The disk itself may begin like a qcow2: its guest wrote it.
+            // Skip the disk itself, whose guest may have written a qcow2 header to it.
             if (file.Name is not (BtrfsPlaces.DiskFile or BtrfsPlaces.NotesFile) && await IsAboveAsync(file.FullName))
             {
                 throw Refusal.Conflict($"volume {volume.Name} cannot be used: {ExternalSnapshot.Fault(file.FullName)}. "
@@ -34,7 +34,7 @@ static class BtrfsOverlay
         }
         catch (Exception other) when (other is IOException or Refusal)
         {
-            // A file that was removed meanwhile, or one that is no image.
+            // The file was removed meanwhile, or is not an image.
             return false;
         }
     }

@@ -1,16 +1,18 @@
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>What lies in the directory of a domain on btrfs.</summary>
-/// <remarks><code>
-/// .spm/domain.json         who the domain is, and its rules
-/// .spm/lock  owner         held by the one process that changes anything; who that is
-/// .spm/known/UUID.json     a template that was not fetched, or a volume that went with an earlier file system
-/// .spm/use/UUID            a volume that programs of this host may use, in this boot of it
+/// <summary>The directory layout of a btrfs domain.</summary>
+/// <remarks>
+/// <code>
+/// .spm/domain.json         the domain's identity and settings
+/// .spm/lock, lock.owner    held by the only process that may change the domain; its address
+/// .spm/known/UUID.json     a template not yet fetched, or a volume lost with an earlier file system
+/// .spm/use/UUID            an active volume, and the host's boot id
 /// base/UUID/               a template: a read-only subvolume
 /// vol/UUID/                a volume: a subvolume with volume.json, and disk.raw or root/
-/// part/                    what is being made; removed when the domain is opened
-/// gone/                    what was removed; deleted in the background
-/// </code></remarks>
+/// part/                    subvolumes being created; removed when an owner opens the domain
+/// gone/                    removed subvolumes; deleted in the background
+/// </code>
+/// </remarks>
 sealed record BtrfsPlaces(string Root)
 {
     public const string DiskFile = "disk.raw", TreeFolder = "root", NotesFile = "volume.json", DomainFile = ".spm/domain.json";
@@ -37,6 +39,6 @@ sealed record BtrfsPlaces(string Root)
 
     public string Place(Guid volume, bool isTemplate) => $"{(isTemplate ? Bases : Volumes)}/{volume}";
 
-    /// <summary>Where its content is.</summary>
+    /// <summary>The path of the volume's disk file or root directory.</summary>
     public string PathOf(VolumeNotes volume) => $"{Place(volume.Uuid, volume.IsTemplate)}/{(volume.Content == VolumeContent.Tree ? TreeFolder : DiskFile)}";
 }

@@ -6,10 +6,12 @@ using OvirtSpm.Linux;
 namespace OvirtSpm.Storage.Btrfs;
 
 /// <summary>A domain on btrfs: each volume is a subvolume, so that snapshots, limits and removal are the same for disks and trees.</summary>
-/// <remarks>Publishing is a rename: the kernel keeps both uuids of a subvolume, and <c>btrfs subvolume list</c> shows what it was made from.</remarks>
+/// <remarks>
+/// A volume is published by a rename, which keeps the subvolume's UUID and parent UUID, so <c>btrfs subvolume list</c> shows its origin.
+/// </remarks>
 sealed class BtrfsStore : ILocalStore
 {
-    /// <summary>Below this much that no purpose has yet, or a fifth of a small disk, full metadata cannot get more.</summary>
+    /// <summary>Metadata is assumed unable to grow with less unallocated space than this, or than a fifth of a small disk.</summary>
     const long LeastUnassigned = 1L << 30;
 
     readonly BtrfsPlaces places;
@@ -39,7 +41,7 @@ sealed class BtrfsStore : ILocalStore
 
     public StoreSettings Settings => notes.Settings;
 
-    /// <summary>To look at: whoever owns it goes on.</summary>
+    /// <summary>Opens the store for reading, without taking the owner's lock.</summary>
     public static BtrfsStore Read(string path, string? kept = null)
     {
         var places = new BtrfsPlaces(path);
@@ -47,7 +49,7 @@ sealed class BtrfsStore : ILocalStore
         return new BtrfsStore(places, notes, null, new KeptVolumes(notes.Uuid, kept));
     }
 
-    /// <summary>To change it. What a crash left is tidied up first.</summary>
+    /// <summary>Opens the store as its owner, and cleans up after any crash.</summary>
     /// <param name="node">As for <see cref="StoreLock"/>.</param>
     public static async Task<BtrfsStore> OpenAsync(string path, string? node, CancellationToken stop, string? kept = null)
     {
@@ -91,14 +93,15 @@ sealed class BtrfsStore : ILocalStore
     public Task<IVolumeDraft> MakeAsync(VolumeNotes wanted, IProgress<double> progress, CancellationToken stop) => DraftAsync(wanted, draft =>
     {
         BtrfsCalls.Create(draft);
-        // Programs in a tree that run as its root would run as the host's for whoever reaches them. QEMU may be another user.
+        // A tree is private, because its setuid programs would make any local user root. A disk must be reachable by QEMU, which may run as
+        // another user.
         File.SetUnixFileMode(draft, wanted.Content == VolumeContent.Tree ? OwnersOnly : OwnersOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute);
         if (wanted.Content == VolumeContent.Tree)
         {
             Directory.CreateDirectory($"{draft}/{BtrfsPlaces.TreeFolder}", TreeMode);
             return;
         }
-        // Checksums of blocks that a guest changes while they are written would be wrong, and every write would land elsewhere.
+        // Disable copy-on-write: it fragments the disk, and its checksums break if a guest changes a buffer during a write.
         BtrfsCalls.WriteInPlace(draft);
         using var disk = File.OpenHandle($"{draft}/{BtrfsPlaces.DiskFile}", FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite);
         File.SetUnixFileMode(disk, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
@@ -148,7 +151,7 @@ sealed class BtrfsStore : ILocalStore
         }
         else
         {
-            // The file first: notes that promise more than there is would be wrong.
+            // Grow the file first, so that the recorded size never exceeds it.
             DiskSteps.SetLength($"{place}/{BtrfsPlaces.DiskFile}", sizeBytes);
         }
         BtrfsTable.WriteNotes(place, changed);
@@ -186,7 +189,7 @@ sealed class BtrfsStore : ILocalStore
 
     public Task<string?> FindUserAsync(StoredVolume volume) => Task.Run(() => !volume.IsThere ? null : volume.Notes.Content == VolumeContent.Tree
         ? TreeUsers.Find(places.PathOf(volume.Notes))
-        // Nobody writes a template, and its file cannot be opened for the lock.
+        // A template is read-only, so its file cannot be opened for the lock test.
         : volume.Notes.IsTemplate ? null : DiskUser(places.PathOf(volume.Notes)));
 
     public Task<StoreSpace> SpaceAsync() => Task.Run(() =>
@@ -235,7 +238,7 @@ sealed class BtrfsStore : ILocalStore
         }
     }
 
-    /// <summary>One step: from there on everybody sees it, whatever happens to this process.</summary>
+    /// <summary>Publishes a draft with one atomic, durable rename.</summary>
     internal StoredVolume Publish(string draft, VolumeNotes wanted)
     {
         var place = places.Place(wanted.Uuid, wanted.IsTemplate);
@@ -250,7 +253,7 @@ sealed class BtrfsStore : ILocalStore
             DiskSteps.Move(draft, place);
             if (before is { IsThere: true })
             {
-                // It was a volume, and is a template from now on.
+                // The volume has become a template; remove its old subvolume.
                 TakeAway(places.Place(wanted.Uuid, !wanted.IsTemplate));
             }
         }
@@ -311,7 +314,10 @@ sealed class BtrfsStore : ILocalStore
     BtrfsEntry Owned(Guid volume) => owner is null ? throw new InvalidOperationException("only the owner of a store can change it")
         : entries.GetValueOrDefault(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
-    /// <summary>What was being made is nobody's; a template that was just published may still be writable, or beside the volume that it was.</summary>
+    /// <summary>
+    /// Recovers from a crash: removes drafts and the activations of earlier boots, makes templates read-only, and removes volumes that have
+    /// become templates.
+    /// </summary>
     void Tidy()
     {
         foreach (var folder in places.Folders.Where(folder => !Directory.Exists(folder)))
@@ -339,7 +345,7 @@ sealed class BtrfsStore : ILocalStore
         }
     }
 
-    /// <summary>One step out of sight; its space comes back behind it.</summary>
+    /// <summary>Moves the path to the trash atomically; its space is freed in the background.</summary>
     void TakeAway(string path)
     {
         if (BtrfsCalls.IsSubvolume(path) && BtrfsCalls.IsReadOnly(path))
@@ -350,7 +356,7 @@ sealed class BtrfsStore : ILocalStore
         trash.Wake();
     }
 
-    /// <summary>F2: QEMU's programs lock a file that they have open.</summary>
+    /// <summary>F2: detects QEMU and its tools by the locks that they hold on an open image.</summary>
     static string? DiskUser(string disk)
     {
         if (!File.Exists(disk))

@@ -4,11 +4,11 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <param name="Problem">Why it cannot be used.</param>
+/// <param name="Problem">Why the volume cannot be used; null if it can.</param>
 sealed record BtrfsEntry(VolumeNotes Notes, bool IsThere, string? Problem);
 
-/// <summary>What lies in the directory of a domain, and what can be said of it.</summary>
-/// <param name="boot">Of this machine: who used a volume in another one has gone.</param>
+/// <summary>Loads, describes and checks the volumes in a domain's directory.</summary>
+/// <param name="boot">This machine's boot id. Activations from other boots are ignored.</param>
 sealed class BtrfsTable(BtrfsPlaces places, string boot)
 {
     public void Load(ConcurrentDictionary<Guid, BtrfsEntry> into)
@@ -103,7 +103,7 @@ sealed class BtrfsTable(BtrfsPlaces places, string boot)
     {
         if (notes.IsTemplate && BtrfsCalls.IsReadOnly(place))
         {
-            // Only its notes are written; an owner that ends here makes it read-only when it comes back.
+            // The template is writable only while its metadata is updated. After a crash here, the next owner makes it read-only again.
             BtrfsCalls.SetReadOnly(place, false);
             NotesText.Write($"{place}/{BtrfsPlaces.NotesFile}", notes);
             BtrfsCalls.SetReadOnly(place, true);

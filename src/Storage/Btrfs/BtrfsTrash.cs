@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>Deletes what was removed, while all else goes on. What is left when the process ends is deleted by the next owner.</summary>
+/// <summary>Deletes removed subvolumes in the background. The next owner deletes any that remain when this process exits.</summary>
 sealed class BtrfsTrash(string folder)
 {
     static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
@@ -40,11 +40,11 @@ sealed class BtrfsTrash(string folder)
         }
         catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
         {
-            // Still mounted somewhere, or the file system is full: tried again.
+            // It is still mounted, or the file system is full. The next pass retries.
         }
     }
 
-    /// <summary>Containers make subvolumes of their own, and those go first.</summary>
+    /// <summary>Deletes a path, including any nested subvolumes that a container has created.</summary>
     public static void Delete(string path)
     {
         if (!Path.Exists(path) && new FileInfo(path).LinkTarget is null)

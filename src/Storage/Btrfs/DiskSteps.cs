@@ -4,7 +4,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>Steps on files and directories, each durable when it returns.</summary>
+/// <summary>File and directory operations. All except <see cref="TakeSpace"/> are durable when they return.</summary>
 static class DiskSteps
 {
     public static void Move(string from, string to)

@@ -2,10 +2,10 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>Looks at trees of files: who runs in one, and how much is in it.</summary>
+/// <summary>Finds the users and the size of a file tree.</summary>
 static class TreeUsers
 {
-    /// <returns>As a clause; null: nobody.</returns>
+    /// <returns>A process or mount that uses the tree, for messages; null if there is none.</returns>
     public static string? Find(string tree)
     {
         foreach (var process in Directory.EnumerateDirectories("/proc").Where(path => int.TryParse(Path.GetFileName(path), out _)))
@@ -21,11 +21,11 @@ static class TreeUsers
                 }
                 catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
                 {
-                    // It ended meanwhile.
+                    // The process has exited or is inaccessible.
                 }
             }
         }
-        // A container sees its root under another name; the mount tells where that is.
+        // A container sees its root under another path, so check the mounts, too.
         var suffix = string.Join('/', tree.Split('/')[^3..]);
         foreach (var line in File.ReadLines("/proc/self/mountinfo").Select(line => line.Split(' ')))
         {
@@ -37,7 +37,7 @@ static class TreeUsers
         return null;
     }
 
-    /// <summary>What its files take, each counted once.</summary>
+    /// <summary>The disk usage of a tree, counting hard-linked files once.</summary>
     public static unsafe long SizeOf(string tree)
     {
         var (bytes, linked) = (0L, new HashSet<ulong>());

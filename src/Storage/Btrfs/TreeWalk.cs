@@ -2,7 +2,7 @@ using System.IO.Enumeration;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>All that is below a directory, links as they are: what one leads to may be the host's own.</summary>
+/// <summary>Lists a directory recursively without following symbolic links, which may point to the host's own files.</summary>
 static class TreeWalk
 {
     public static IEnumerable<string> Below(string path, bool foldersOnly = false) => new FileSystemEnumerable<string>(

@@ -2,8 +2,11 @@ using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A file from outside that becomes a volume as it is: by one more name, so that a crash at any moment leaves one of the two.</summary>
-/// <remarks>Held (F2) from before it is looked at until it is the volume. Its old name goes last.</remarks>
+/// <summary>
+/// An existing file that becomes a volume without being copied. It is hard-linked into the domain, so a crash always leaves at least one of
+/// its names.
+/// </summary>
+/// <remarks>The file is locked (F2) from before its validation until the volume exists. Its old name is removed last.</remarks>
 sealed class AdoptedFile : IAsyncDisposable
 {
     readonly FileTerm term;
@@ -14,10 +17,10 @@ sealed class AdoptedFile : IAsyncDisposable
 
     AdoptedFile(FileTerm term, string outside, string path, IOpenFile file) => (this.term, this.outside, this.path, this.file) = (term, outside, path, file);
 
-    /// <summary>What a guest sees.</summary>
+    /// <summary>The virtual size.</summary>
     public long DiskBytes { get; private set; }
 
-    /// <exception cref="Refusal">It is not what it was declared to be, or may not be taken. Nothing was changed.</exception>
+    /// <exception cref="Refusal">The file does not have the declared format, or cannot be adopted. Nothing was changed.</exception>
     public static async Task<AdoptedFile> TakeAsync(FileTerm term, CreateVolumeRequest request)
     {
         if (request is not { Parent: null, Source: null, Preallocate: false })
@@ -41,16 +44,16 @@ sealed class AdoptedFile : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives it its place beside its text.</summary>
+    /// <summary>Moves the file into the new volume's directory.</summary>
     public async Task MoveAsync(string to)
     {
         await term.Share.MoveAsync(path, to);
         path = to;
-        // Where a qcow2 ends is its own affair. It belongs to the domain's owner from here on.
+        // A qcow2 file keeps its length. The call also gives the file to the domain's owner.
         await term.Share.ResizeAsync(to, isRaw ? DiskBytes : (await term.Share.LookAsync(to))!.SizeBytes);
     }
 
-    /// <param name="volume">Where it is now.</param>
+    /// <param name="volume">The file's new path in the domain.</param>
     public Task ForgetAsync(string volume) => term.Share.ForgetAsync(outside, volume);
 
     public async ValueTask DisposeAsync()

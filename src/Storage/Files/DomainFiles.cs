@@ -2,18 +2,20 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>What lies in a domain's directory. Up to <see cref="ExternalLeases"/> it is oVirt's file domain, version 5.</summary>
-/// <remarks><code>
+/// <summary>The directory layout of a file domain: oVirt's version 5 layout, plus the files whose names start with <c>spm</c>.</summary>
+/// <remarks>
+/// <code>
 /// dom_md/metadata             KEY=VALUE lines with a checksum
-/// dom_md/ids leases xleases   the areas of a block domain, as files; the SPM's lease at 1 MiB of leases
-/// dom_md/inbox outbox         oVirt's, 16 MiB
-/// dom_md/spm                  ours: the volume 'spm' of a block domain, with the same layout; its activation maps are not used
-/// dom_md/spm.conf             ours: <see cref="PoolSettings"/>
-/// dom_md/spm.d/EPOCH/         ours: where the SPM of that epoch makes and removes things (F1)
-/// dom_md/spm.d/use/           ours: which host uses which volume, see <see cref="VolumeUses"/>
-/// dom_md/spm.d/reserve        ours: see <see cref="SpaceReserve"/>
-/// images/IMAGE/VOLUME         the disk; VOLUME.meta its text; VOLUME.lease its lease
-/// </code></remarks>
+/// dom_md/ids leases xleases   the lease areas, as in a block domain; the SPM lease is at 1 MiB of leases
+/// dom_md/inbox outbox         oVirt's mailboxes, 16 MiB each
+/// dom_md/spm                  the same layout as a block domain's 'spm' volume; its activation maps are not used
+/// dom_md/spm.conf             see <see cref="PoolSettings"/>
+/// dom_md/spm.d/EPOCH/         the staging directory of that epoch's SPM (F1)
+/// dom_md/spm.d/use/           which host uses which volume; see <see cref="VolumeUses"/>
+/// dom_md/spm.d/reserve        see <see cref="SpaceReserve"/>
+/// images/IMAGE/VOLUME         the disk, with its metadata in VOLUME.meta and its lease in VOLUME.lease
+/// </code>
+/// </remarks>
 static class DomainFiles
 {
     public const string
@@ -22,7 +24,7 @@ static class DomainFiles
         Workshops = Folder + "/spm.d", Uses = Workshops + "/use", Reserve = Workshops + "/reserve",
         Images = FileCatalogue.Images;
 
-    /// <summary>sanlock's, and how large a pool needs each.</summary>
+    /// <summary>The sanlock files and their required sizes.</summary>
     public static IReadOnlyList<(string File, long Bytes)> OfLeases(LeaseGeometry geometry) =>
     [
         (Ids, geometry.AlignBytes), (Leases, (DomainLimits.SpmLeaseSlot + 1) * DomainLimits.AlignmentBytes), (ExternalLeases, SpecialVolumes.ExternalLeases.NominalBytes),

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Single volumes that come, go and change their use below a running guest.</summary>
+/// <summary>Activates, deactivates and changes the access mode of single layers under a running guest.</summary>
 sealed partial class FileActivator
 {
-    /// <summary>Activates a volume alone, for writing, whatever its mark says.</summary>
+    /// <summary>Activates a single layer for writing, even if a live operation has marked it.</summary>
     public Task OpenAsync(Guid volume) => AloneAsync(async () =>
     {
         RefuseWithoutHostId();
@@ -42,7 +42,7 @@ sealed partial class FileActivator
                 }
             }
             var file = await ReadAsync(volume);
-            // Only now, when QEMU has switched: an NFS server may check the mode at every write.
+            // Change the file mode only after QEMU has switched, because an NFS server may check it at every write.
             await (use == LayerUse.Below ? protection.SetAsync([file]) : protection.LiftAsync(file));
             active = active.SetItem(volume, new ActiveFile(file, entry) { IsBelow = use is LayerUse.Below or LayerUse.Target });
         }
@@ -53,7 +53,7 @@ sealed partial class FileActivator
         }
     });
 
-    /// <param name="formerChild">If given, it stays where it was activated by itself, or another active volume lies on it.</param>
+    /// <param name="formerChild">If set, the volume stays active if it was activated explicitly or has another active child.</param>
     public Task CloseAsync(Guid volume, Guid? formerChild) => AloneAsync(async () =>
     {
         var files = formerChild is not null ? await domain.Storage.VolumesAsync() : null;

@@ -12,17 +12,17 @@ sealed record ActiveFile(FileVolume File, VolumeUser Entry)
 
     public bool IsExclusive => Entry.Use == VolumeUse.Exclusive;
 
-    /// <summary>Only because a volume above it is.</summary>
+    /// <summary>The volume is active only as a backing layer of another volume.</summary>
     public bool IsBelow { get; init; }
 
-    /// <summary>Found active when this node started, which may have died between two layers of a disk.</summary>
+    /// <summary>The volume was restored from its entry at startup. The node may have crashed between two layers of a disk.</summary>
     public bool IsRestored { get; init; }
 }
 
 /// <summary>Makes disks usable on this host: each volume of a chain gets an entry in <see cref="VolumeUses"/>, and the guest opens the files itself.</summary>
 /// <remarks>
-/// So guests outlive the node, and none waits for it. An entry keeps the SPM from changing a volume between its activation and the moment at which QEMU
-/// has the file open; from then on QEMU's locks do (F2), whatever becomes of the entry and of this host.
+/// Guests therefore keep running without the node. An entry keeps the SPM from changing a volume between its activation and QEMU's opening
+/// of the file. From then on, QEMU's locks protect it (F2), regardless of the entry.
 /// </remarks>
 sealed partial class FileActivator(FileDomain domain, Membership membership, VolumeUses uses)
 {
@@ -34,12 +34,12 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
 
     public ActiveFile? Find(Guid volume) => active.GetValueOrDefault(volume);
 
-    /// <summary>Where programs of this host find it.</summary>
+    /// <summary>The file's absolute path on this host.</summary>
     public string PathOf(FileVolume file) => $"{domain.Path}/{file.Path}";
 
     public ActiveFile? FindByPath(string path) => active.Values.FirstOrDefault(there => PathOf(there.File) == path);
 
-    /// <returns>The volume and all below it, it first.</returns>
+    /// <returns>The volume's chain, top first.</returns>
     public async Task<IReadOnlyList<ActiveFile>> ActivateAsync(string reference, bool readOnly, bool exclusive)
     {
         if (readOnly && exclusive)
@@ -66,7 +66,10 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         }
     }
 
-    /// <summary>From the base up, so that whoever wants to merge or delete a layer sees our entries; what they stand for is read again behind them.</summary>
+    /// <summary>
+    /// Writes the entries from the base up, so that a merge or deletion of any layer sees them, and then rereads the chain in case it has
+    /// changed.
+    /// </summary>
     async Task<IReadOnlyList<ActiveFile>> ActivateAsync(IReadOnlyList<FileVolume> chain, VolumeUse use)
     {
         var added = new List<ActiveFile>();
@@ -100,7 +103,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             await ForeignOverlay.RefuseAsync(domain.Storage, settled[0]);
             await protection.SetAsync(settled.Skip(1));
             await (use == VolumeUse.Read ? Task.CompletedTask : protection.LiftAsync(settled[0]));
-            // R12: read again, since the storage may have kept us waiting past the deadline.
+            // R12: check again, because slow storage may have delayed this call past the deadline.
             RefuseWithoutHostId();
             active = active.AddRange(added.Select(there => KeyValuePair.Create(there.Volume, there)));
             if (Find(chain[0].Uuid) is { } asked)
@@ -116,7 +119,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         }
     }
 
-    /// <param name="force">Also while a program has it open: that one keeps it, and its locks.</param>
+    /// <param name="force">Deactivate even if a program has the file open. That program keeps the file and its locks.</param>
     public async Task DeactivateAsync(Guid volume, bool force, Func<string> users)
     {
         await changing.WaitAsync();
@@ -135,7 +138,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             {
                 if (there is { ReadOnly: true, IsBelow: false })
                 {
-                    // It was activated by itself, too: from now on it is active only for the disk above it.
+                    // Drop the explicit activation, but keep the volume active as a backing layer.
                     active = active.SetItem(volume, there with { IsBelow = true });
                     return;
                 }
@@ -150,7 +153,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             }
             var needed = chains.SelectMany(chain => chain.Layers).ToHashSet();
             var below = ChainOrSelf(files, volume).Where(layer => layer != volume && !needed.Contains(layer)).Select(Find).OfType<ActiveFile>().Where(layer => layer.IsBelow);
-            // Of a disk that was not active, only what is idle: a guest may have gone on in its parent after a merge.
+            // If the disk was not active, remove only idle layers: after a merge, a guest may be running on the parent.
             await RemoveAsync(
                 there is null ? [.. below.Where(layer => layer.ReadOnly && !domain.Storage.IsOpen(layer.File))] : [there, .. below]);
         }
@@ -160,8 +163,11 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         }
     }
 
-    /// <summary>What the entries of this host say, and nothing else: they outlive the node, and a person may have removed them (R11).</summary>
-    /// <returns>What an earlier start of this machine had active, for people.</returns>
+    /// <summary>
+    /// Synchronizes the active volumes with this host's stored entries, which survive a node restart and may have been removed by an
+    /// operator (R11).
+    /// </summary>
+    /// <returns>A message about the activations of an earlier boot, if any were removed.</returns>
     public async Task<IReadOnlyList<string>> FollowAsync()
     {
         await changing.WaitAsync();
@@ -188,7 +194,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             {
                 return [];
             }
-            // Guests of an earlier start are gone, and those of a machine that had this host id have their locks.
+            // Guests of an earlier boot are gone. Those of another machine that had this host id are protected by their file locks.
             var former = own.Where(user => user.Owner != machine).ToList();
             foreach (var entry in former)
             {
@@ -209,7 +215,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         }
     }
 
-    /// <summary>What the files take by now, for people.</summary>
+    /// <summary>Refreshes the allocated sizes of the active files, for display.</summary>
     public async Task MeasureAsync()
     {
         foreach (var there in active.Values)
@@ -221,7 +227,10 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         }
     }
 
-    /// <summary>Repeating the interrupted command completes it. A parent that a program has open was activated for that one.</summary>
+    /// <summary>
+    /// Treats the disk's restored parents as backing layers, so that repeating an interrupted command completes it. A parent that a program
+    /// has open counts as explicitly activated.
+    /// </summary>
     void AdoptOrphans(FileTable files, Guid disk)
     {
         foreach (var layer in ChainOrSelf(files, disk).Skip(1).Select(Find))
@@ -252,12 +261,14 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     {
         if (!membership.IsValid)
         {
-            // R12: without a host id nothing new is activated; what is active goes on.
+            // R12: a host without its host id activates nothing, but keeps its active volumes.
             throw Refusal.Unavailable("this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
         }
     }
 
-    /// <summary>A host that lives is believed. Of one that is gone the locks on the file tell.</summary>
+    /// <summary>
+    /// Fails on a conflicting entry of a host that may be alive. Any other host's entry counts only while the file is locked.
+    /// </summary>
     async Task RefuseUsedAsync(FileVolume volume, VolumeUser mine, IReadOnlyList<VolumeUser> others)
     {
         bool Conflicts(VolumeUser user) =>
@@ -280,7 +291,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
 
     static IReadOnlyList<FileVolume> ChainOf(FileTable files, string name) => [.. GuestDisk.Chain(files.Find(name), files.Find).Select(info => files.File(info.Uuid)!)];
 
-    /// <summary>Of one whose chain is broken, or that is gone, it alone.</summary>
+    /// <summary>The volume's chain, or only the volume if it is missing or its chain is broken.</summary>
     static IReadOnlyList<Guid> ChainOrSelf(FileTable files, Guid volume) =>
         files.Find(volume) is { } info && ImageChain.Of(info, files.Find) is ImageChain.Whole whole ? [.. whole.Volumes.Select(layer => layer.Uuid)] : [volume];
 }

@@ -3,18 +3,18 @@ using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Creates a volume: made whole in the workshop, then seen by one rename (F1).</summary>
-/// <remarks><code>
-/// a disk of its own             spm.d/EPOCH/n, a folder with all of it   ▶  images/IMAGE
-/// a volume more of an image     VOLUME, VOLUME.lease                     ▶  images/IMAGE     nobody's without a text
-///                               VOLUME.meta                              ▶  images/IMAGE     this is the step
-/// </code>A crash before it leaves what the next SPM removes: the workshop, and files without a text that the journal names.</remarks>
+/// <summary>Creates a volume in the staging directory, and publishes it with one rename (F1).</summary>
+/// <remarks>
+/// For a new disk, the whole directory is renamed to images/IMAGE. For another volume of an existing image, VOLUME and VOLUME.lease are
+/// moved first, and the rename of VOLUME.meta is the commit point. After a crash before the commit point, the next SPM removes the staging
+/// directory and the files of the volume that the journal names.
+/// </remarks>
 sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IChoice choice, TimeProvider clock)
 {
     readonly HashSet<Guid> underWay = [];
 
-    /// <param name="outside">What it is filled from, if that comes from outside the pool.</param>
-    /// <param name="stop">Takes it back, as long as it is not seen.</param>
+    /// <param name="outside">The source of the contents, if they come from outside the pool.</param>
+    /// <param name="stop">Cancels and rolls back the creation until the volume is published.</param>
     /// <param name="amend">As in <see cref="OvirtSpm.VolumeOps.Live.CreateMarked"/>.</param>
     public async Task<VolumeInfo> CreateAsync(
         CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
@@ -22,7 +22,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
     {
         if (request.Adopt is { } path && Guid.TryParse(request.Volume, out var known) && term.Volumes.File(known) is { HasText: true } before)
         {
-            // Asked again: only the file's other name may be left.
+            // A repeated request: only the file's old name may still have to be removed.
             await term.Share.ForgetAsync(path, before.Path);
             return term.Volumes.Find(known)!;
         }
@@ -58,17 +58,17 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
     {
         var slot = arrival.Volume.Slot;
         var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
-        // Whoever moves it has locked its uuid.
+        // The move holds a lock on this UUID, which excludes a concurrent arrival.
         return term.Volumes.File(wanted.Uuid) is null ? await CreateAsync(wanted, arrival, null, isWhole: false, null, new Progress<double>(), stop)
             : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed.");
     }
 
-    /// <summary>What arrives keeps all that is said of it; ILLEGAL is how oVirt says that it is not to be used yet.</summary>
+    /// <summary>A moved volume keeps its metadata, but is marked ILLEGAL, oVirt's state for a volume that must not be used.</summary>
     VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin, bool isWhole) => origin is ImageOrigin.Arrival { Volume.Slot: var there, From: var from }
         ? (there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }).WithMovedFrom(from)
         : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow()) with { Allocation = isWhole ? VolumeAllocation.Preallocated : VolumeAllocation.Sparse };
 
-    /// <param name="isCopy">What it would begin with is known from the request; otherwise nobody knows whether it is what is there.</param>
+    /// <param name="isCopy">The request determines the initial contents. Otherwise, an existing volume cannot be assumed to match.</param>
     VolumeInfo? AlreadyThere(VolumeSpec wanted, bool isCopy)
     {
         if (term.Volumes.Find(wanted.Uuid) is not { } there)
@@ -119,7 +119,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
     }
 
-    /// <summary>Its three files, and nothing that anybody looks at.</summary>
+    /// <summary>Creates the data, lease and metadata files in the staging directory.</summary>
     async Task MakeAsync(string draft, VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool isWhole, IProgress<double> progress, CancellationToken stop)
     {
         if (VolumeText.TryWrite(SlotOf(wanted, origin, isWhole), out var text) is var error && error != SlotError.None)
@@ -133,7 +133,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         else
         {
-            // An image that has its space writes into it from the front.
+            // A preallocated qcow2 image gets a file of its maximum size, and fills it from the start.
             await term.Share.MakeFileAsync(data, wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : isWhole ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : 0, isWhole);
             await new FileFilling(work, imager).FillAsync(wanted, data, origin, progress, stop);
         }
@@ -147,13 +147,14 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         var (image, parent) = (wanted.Image.ToString(), (origin as ImageOrigin.On)?.Parent);
         if (parent is { Slot.Role: VolumeRole.Leaf })
         {
-            // Before the child is one: whoever reads texts only, as oVirt does, never sees a leaf that has children.
+            // Update the parent before publishing the child, so that oVirt, which reads the metadata files, never sees a leaf with
+            // children.
             await work.WriteSlotAsync(parent, below => below with { Role = VolumeRole.Internal });
         }
         var template = term.Volumes.Find(wanted.Parent) is { Slot.Role: VolumeRole.Shared } ? term.Volumes.File(wanted.Parent) : null;
         if (template is not null)
         {
-            // QEMU, and oVirt, look for the volume below in the folder of the one above.
+            // QEMU and oVirt look for a backing file in the directory of its child.
             foreach (var suffix in (string[])["", VolumeText.Suffix, FileCatalogue.LeaseSuffix])
             {
                 await term.Share.LinkAsync(template.Path + suffix, $"{draft}/{template.Info.Name}{suffix}");
@@ -174,12 +175,14 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         catch (IOException failed)
         {
-            // A parent that is not known to have a child would be written.
+            // End the term: an SPM that does not know of the child could write to its parent.
             throw term.Unsure(what, failed);
         }
     }
 
-    /// <summary>The text last: with it the volume is there.</summary>
+    /// <summary>
+    /// Moves the files into an existing image directory. The metadata file goes last, because its rename creates the volume.
+    /// </summary>
     async Task AddAsync(string draft, string image, string name, string what)
     {
         var added = new Stack<string>();
@@ -201,7 +204,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
     }
 
-    /// <returns>What will be written; 0 where only the guest knows.</returns>
+    /// <returns>The number of bytes that will be written; 0 if none or unknown.</returns>
     async Task<long> MeasureAsync(ImageOrigin origin, VolumeFormat format, CancellationToken stop) => origin switch
     {
         ImageOrigin.CopyOf { Chain: var chain } => await imager.Content.MeasureAsync([.. chain.Select(work.Layer)], VolumeFormat.Cow, stop),
@@ -209,7 +212,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         _ => 0,
     };
 
-    /// <param name="taken">Of one that did not come about; null of one that did.</param>
+    /// <param name="taken">The origin of a failed creation; null after a successful one.</param>
     async Task TidyAsync(string draft, ImageOrigin? taken)
     {
         try
@@ -222,7 +225,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         catch (Exception later) when (later is IOException or Refusal)
         {
-            // The next SPM removes the workshop, and tidies parents.
+            // The next SPM removes the staging directory. The parent may keep its role until roles are next tidied.
         }
     }
 }

@@ -2,15 +2,18 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A domain on files that may be led and served: version 5, with records of ours.</summary>
+/// <summary>A file domain that nodes can serve: it has version 5 and the ovirt-spm records.</summary>
 /// <remarks>
-/// F3: this host has a lock on each file of leases and records, held by the very description that writes it. An NFS server that does not hear of
-/// a host for its lease time takes the locks away and refuses what that host sends later. Some servers wait with it until another host wants such a
-/// lock: so an SPM has one that its successor has to get before it reads anything. So there is no late write, and no watchdog is needed.
+/// F3: this host locks each lease and record file through the same open file description that writes it. An NFS server revokes the locks of
+/// a host that is silent for its lease time, and rejects that host's later writes. Some servers do so only when another host requests the
+/// lock, so the SPM holds one that its successor must acquire before reading anything. This rules out late writes, so no watchdog is
+/// needed.
 /// </remarks>
 sealed class FileDomain : IControlArea
 {
-    /// <summary>Behind the end of every file: there each host locks a byte that stands for it.</summary>
+    /// <summary>
+    /// A lock offset beyond the end of every file. The SPM locks this byte, and each host the byte at this offset plus its host id.
+    /// </summary>
     const long Presence = 1L << 40;
 
     readonly IControlDevice ids, leases, named, spm;
@@ -61,7 +64,7 @@ sealed class FileDomain : IControlArea
 
     public JournalPlace Journal => new(spm.Metadata, 0, new JournalGeometry(Layout.Journal, SectorSize), Superblock.Pool);
 
-    /// <exception cref="Refusal">No domain of ours is there, or what is there cannot be believed.</exception>
+    /// <exception cref="Refusal">The directory contains no valid, adopted domain.</exception>
     public static async Task<FileDomain> OpenAsync(IShare share, bool readOnly = false)
     {
         var storage = await FileStorage.OpenAsync(share);
@@ -101,11 +104,11 @@ sealed class FileDomain : IControlArea
         }
     }
 
-    /// <summary>F2, F3: without locks that reach the server nothing keeps a host that was cut off from writing later.</summary>
-    /// <exception cref="Refusal">Its locks are this host's alone.</exception>
+    /// <summary>F2, F3: requires server-side locks, without which a disconnected host could still write later.</summary>
+    /// <exception cref="Refusal">The share's locks are local to this host.</exception>
     public static void RefuseUnshared(IShare share, DomainMetadata domain)
     {
-        // LOCALFS is of one host, whatever it lies on: so it was made, or so oVirt has it.
+        // A LOCALFS domain is declared to have only one host, whatever its file system.
         if (domain.Type != "LOCALFS" && share.WhyNotShared is { } why)
         {
             throw Refusal.Conflict(
@@ -145,8 +148,8 @@ sealed class FileDomain : IControlArea
         ids.Unlock(Geometry.HostIdOffset(hostId), SectorSize);
     }
 
-    /// <summary>F3: of the SPM, for as long as its term lasts.</summary>
-    /// <returns>False: a former SPM may still write.</returns>
+    /// <summary>F3: acquires the lock that the SPM holds throughout its term.</summary>
+    /// <returns>False if a former SPM still holds the lock, and so may still write.</returns>
     public bool TryLockTerm()
     {
         foreach (var (file, index) in Others.Select((file, index) => (file, index)))
@@ -189,8 +192,8 @@ sealed class FileDomain : IControlArea
         : throw Refusal.Unavailable($"{Path}: cannot acquire a host id because {DomainFiles.Settings} is missing: the domain was released, "
             + "or the share is no longer mounted.");
 
-    /// <summary>R23: does what this process has open still count?</summary>
-    /// <returns>Why not, for people.</returns>
+    /// <summary>R23: checks that the files that this process has open are still valid.</summary>
+    /// <returns>The reason why they are not; null if they are.</returns>
     /// <exception cref="IOException">The server does not answer.</exception>
     public async Task<string?> LookForMoveAsync()
     {
@@ -201,7 +204,7 @@ sealed class FileDomain : IControlArea
         }
         catch (IOException failed)
         {
-            // F3: whoever opens the file anew can read it, and this process can not.
+            // F3: if the file is readable through a new descriptor, the server has revoked the locks of the old one.
             using var again = Share.OpenRecords(DomainFiles.Ids, readOnly: true, SectorSize);
             await again.Window(0, SectorSize).ReadAsync(0, sector);
             return $"the server has dropped this host's locks, because the host was out of contact for too long ({failed.Message})";

@@ -3,19 +3,21 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>What a new domain on files is to be.</summary>
-/// <param name="Type">NFS, POSIXFS or LOCALFS: what the directory is on.</param>
-/// <param name="Source">What is mounted there, for people and oVirt.</param>
+/// <summary>The parameters of a new file domain.</summary>
+/// <param name="Type">The storage type: NFS, POSIXFS or LOCALFS.</param>
+/// <param name="Source">The mount source, which is recorded as oVirt's REMOTE_PATH.</param>
 sealed record FileDomainOptions(Guid Domain, string Description = "", int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 0, int SectorSize = 512, string Type = "LOCALFS", string Source = "");
 
-/// <summary>Makes a domain in a directory that others may use, too: everything of it is below one folder, which appears when it is whole.</summary>
-/// <param name="parent">The directory that gets the domain.</param>
+/// <summary>
+/// Creates a domain as one subdirectory, which appears atomically when it is complete. The parent may have other contents.
+/// </summary>
+/// <param name="parent">The directory in which to create the domain.</param>
 sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice)
 {
     const long MailboxBytes = 16L << 20;
 
     /// <returns>The domain's folder.</returns>
-    /// <exception cref="Refusal">A value makes no sense, or a domain is there.</exception>
+    /// <exception cref="Refusal">An option is invalid, or the domain already exists.</exception>
     public async Task<string> CreateAsync(FileDomainOptions options)
     {
         var description = Describe(options);
@@ -27,7 +29,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         FileDomain.RefuseUnshared(parent, description);
         await RefuseTakenAsync(options.Domain);
         var (folder, draft) = (options.Domain.ToString(), $".spm-new-{options.Domain}");
-        await parent.RemoveAsync(draft); // of one that was interrupted
+        await parent.RemoveAsync(draft); // left by an interrupted creation
         try
         {
             foreach (var made in (string[])["", "/" + DomainFiles.Folder, "/" + DomainFiles.Images, "/" + DomainFiles.Workshops, "/" + DomainFiles.Uses])
@@ -49,7 +51,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         }
     }
 
-    /// <exception cref="Refusal">No lease can be held with them.</exception>
+    /// <exception cref="Refusal">A timeout is out of range.</exception>
     public static void CheckTimeouts(int ioSeconds, int watchdogSeconds)
     {
         if (!PoolTags.AreValidTimeouts(ioSeconds, watchdogSeconds))
@@ -59,7 +61,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         }
     }
 
-    /// <summary>What a domain of ours has beside oVirt's files.</summary>
+    /// <summary>The initial contents of <c>spm.conf</c>.</summary>
     public static PoolSettings SettingsOf(FileDomainOptions options) => new(
         new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false), SpaceTags.Default);
 
@@ -83,7 +85,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         }
     }
 
-    /// <summary>Two domains of one uuid, or one inside another, would be taken for each other.</summary>
+    /// <summary>Rejects a duplicate UUID and a domain nested in another; both would be ambiguous.</summary>
     async Task RefuseTakenAsync(Guid domain)
     {
         if (await parent.LookAsync(DomainFiles.Metadata) is not null)

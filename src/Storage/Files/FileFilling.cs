@@ -1,9 +1,9 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Writes what a new volume begins with into its file, which nobody else knows yet.</summary>
+/// <summary>Writes the initial contents of a new volume to its unpublished file.</summary>
 sealed class FileFilling(FileWork work, IVolumeImager imager)
 {
-    /// <param name="path">Of a file that is there: empty, or of a raw volume's size.</param>
+    /// <param name="path">An existing file without data. For a raw volume, it must already have its full size.</param>
     public async Task FillAsync(VolumeSpec wanted, string path, ImageOrigin origin, IProgress<double> progress, CancellationToken stop)
     {
         if (origin is ImageOrigin.Nothing && wanted.Format == VolumeFormat.Raw)
@@ -38,11 +38,11 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
                 }
                 break;
         }
-        // qemu-img convert does not flush, and the rename that follows must not be there before the content is.
+        // qemu-img convert does not flush, and the contents must be durable before the rename that publishes them.
         await work.Space.FlushAsync(wanted.Name);
     }
 
-    /// <summary>Byte for byte; what a volume group had behind the end of the image stays there.</summary>
+    /// <summary>Copies a moved volume byte for byte, and truncates any space that an LV had beyond the end of the image.</summary>
     async Task ReceiveAsync(VolumeSpec wanted, string path, ImageOrigin.Arrival arrival, CancellationToken stop)
     {
         var bytes = arrival.Volume.AllocatedBytes;
@@ -50,7 +50,7 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         SegmentReply[] segments = [FileSpace.Whole(wanted.Name, bytes)];
         await work.CopyAboveReserveAsync(cancel => arrival.Fill(segments, cancel), stop);
         var image = new ImageLayer(wanted.Name, wanted.Format, bytes, segments, arrival.Volume.Slot.HasParent);
-        // The other pool may have let any guest write any header.
+        // Validate the image, because a guest in the source domain may have written an arbitrary header.
         await imager.Content.CheckAsync([image]);
         await work.Space.ResizeAsync(
             wanted.Name, wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : CowSizes.RoundUp(await imager.Content.EndOffsetAsync(image, stop), MovedVolume.FileUnitBytes));

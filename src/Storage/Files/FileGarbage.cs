@@ -1,13 +1,13 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Files that nobody needs, or that look so.</summary>
-/// <param name="Path">Of what would be removed; null: it is only reported.</param>
+/// <summary>A file or directory that is, or appears to be, unused.</summary>
+/// <param name="Path">The path to remove; null if the finding is only reported.</param>
 sealed record FileGarbage(string Kind, string Place, string Reason, string? Path)
 {
     /// <summary>oVirt's name for the folder of a disk that is being deleted.</summary>
     const string OvirtRemoved = "_remove_me_";
 
-    /// <param name="busy">Volumes that somebody makes or removes right now.</param>
+    /// <param name="busy">Volumes that are being created or removed.</param>
     public static async Task<IReadOnlyList<FileGarbage>> FindAsync(FileStorage storage, IReadOnlySet<Guid>? busy = null)
     {
         var found = new List<FileGarbage>();
@@ -47,7 +47,7 @@ sealed record FileGarbage(string Kind, string Place, string Reason, string? Path
             }
             else if (!texts.Contains(name) && !busy.Contains(Guid.Parse(name)))
             {
-                // A disk whose text was lost looks the same as what a creation left: only a person can tell.
+                // A disk that lost its metadata file looks like the remains of a creation, so an operator must decide.
                 yield return entry.Name == name
                     ? new("volume", place, "it has no metadata: restore that from a backup, or delete it with 'spm volume delete'", null)
                     : new("lease", place, "its volume no longer exists",

@@ -1,7 +1,9 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Makes the disk of a raw volume larger, while no guest uses it: the file, then what is said of it.</summary>
-/// <remarks>In between the file is larger than its record, as after a resize by QEMU. Absolute, so that asking twice grows once.</remarks>
+/// <summary>Enlarges an inactive raw volume: first its file, then the capacity in its metadata.</summary>
+/// <remarks>
+/// In between, the file is larger than recorded, as after a resize by QEMU. The size is absolute, so the request is idempotent.
+/// </remarks>
 sealed class FileGrowth(FileWork work)
 {
     public async Task<VolumeInfo> GrowAsync(VolumeInfo volume, long bytes)

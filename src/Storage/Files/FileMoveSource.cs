@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A pool on files that a volume leaves.</summary>
+/// <summary>A file domain as the source of a move.</summary>
 sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, RequestId? request)
     : MoveSource(work, term.Journal, request)
 {
@@ -8,7 +8,7 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
 
     protected override long ExtentBytes => MovedVolume.FileUnitBytes;
 
-    /// <summary>As long as their files: what a sparse one takes says nothing of where it ends.</summary>
+    /// <summary>Reports each file's length as its size, because a sparse file may extend beyond its allocated size.</summary>
     protected override async Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => await Task.WhenAll(chain.Select(async volume =>
     {
         var file = await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path)

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A pool on files that a volume comes to.</summary>
-/// <param name="request">R24: under which id the journal remembers that it arrived.</param>
+/// <summary>A file domain as the destination of a move.</summary>
+/// <param name="request">R24: the request id under which the journal records the arrival.</param>
 sealed class FileMoveTarget(FileTerm term, FileWork work, FileRemoval removal, FileCreation creation, RequestId? request = null) : MoveTarget(work)
 {
     public override Guid Domain => term.Domain.Uuid;
@@ -15,7 +15,7 @@ sealed class FileMoveTarget(FileTerm term, FileWork work, FileRemoval removal, F
     public override Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop) =>
         creation.ReceiveAsync(new ImageOrigin.Arrival(from, volume, fill), stop);
 
-    /// <summary>The base first: until the text of the leaf says so, asking again goes on.</summary>
+    /// <summary>Makes the copies usable from the base up. The leaf comes last, so that a retry resumes an interrupted call.</summary>
     public override async Task<VolumeInfo> SettleAsync(IReadOnlyList<VolumeInfo> chain)
     {
         foreach (var volume in chain.Reverse().Where(volume => volume.Tags.MovedFrom is not null))

@@ -1,13 +1,16 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Deletes a volume: one rename into the workshop takes it away (F1), then its files go.</summary>
-/// <remarks>Files of others in the same folder stay, and the folder with them.</remarks>
+/// <summary>Deletes a volume: one rename into the staging directory commits the deletion (F1), and the files are then removed.</summary>
+/// <remarks>The image directory is kept if it contains other files.</remarks>
 sealed class FileRemoval(FileTerm term, FileWork work)
 {
-    /// <summary>The text first: with it the volume is gone. The disk last: what is left has it, and is found by it.</summary>
+    /// <summary>
+    /// The order of removal. Removing the metadata file commits the deletion. The data file goes last, because recovery finds the remains
+    /// by it.
+    /// </summary>
     static readonly string[] suffixes = [VolumeText.Suffix, FileCatalogue.LeaseSuffix, ""];
 
-    /// <param name="wipe">Overwrite it with zeros before its space is free.</param>
+    /// <param name="wipe">Zero the data before freeing its space.</param>
     public async Task<DeleteVolumeReply> DeleteAsync(VolumeInfo volume, RequestId? id = null, bool wipe = false, IProgress<double>? progress = null)
     {
         if (work.ChildrenOf(volume) is [var child, ..])
@@ -27,7 +30,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         {
             var draft = wipe ? term.WipedDraft(volume.Uuid) : term.Draft();
             await TakeAwayAsync(term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile."), draft);
-            // It is nobody's by now, and what stops here is the recovery's.
+            // The deletion is committed. If anything below fails, recovery finishes it.
             outcome = null;
             if (wipe)
             {
@@ -51,7 +54,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         }
     }
 
-    /// <returns>False: the recovery does it, and the volume is gone all the same.</returns>
+    /// <returns>False if the parent's update is left to recovery; the volume is deleted regardless.</returns>
     async Task<bool> TidyParentAsync(VolumeInfo volume)
     {
         try
@@ -69,7 +72,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         }
     }
 
-    /// <summary>Ends what a former SPM began: once the text was gone, the volume was.</summary>
+    /// <summary>Recovers an interrupted deletion: completes it if the metadata file is gone, and otherwise keeps the volume.</summary>
     public async Task<OperationOutcome> ResumeAsync(JournalRecord.Begun operation)
     {
         if (term.Volumes.File(operation.Volume) is { HasText: true })
@@ -93,14 +96,14 @@ sealed class FileRemoval(FileTerm term, FileWork work)
     {
         var what = $"volume {file.Info.Name} was not deleted";
         using var alone = await term.AloneInFoldersAsync();
-        // Its own folder is the last one: until then the volume is there.
+        // Remove the links in other directories first; the volume exists until it leaves its own.
         foreach (var folder in file.Folders.Reverse())
         {
             await TakeFromAsync(folder, file, folder == file.Folders[0] ? draft : term.Draft(), what);
         }
     }
 
-    /// <summary>All volumes of a disk by one rename: of a chain that leaves, no part may stay.</summary>
+    /// <summary>Removes all volumes of a disk with one rename, so that no part of a moved chain can stay behind.</summary>
     public async Task TakeAwayTogetherAsync(IReadOnlyList<VolumeInfo> chain, string draft)
     {
         var files = chain.Select(volume => term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.")).ToList();
@@ -129,7 +132,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         var entries = await term.Share.ListAsync($"{DomainFiles.Images}/{folder}") ?? [];
         var others = term.Volumes.In(folder).Where(other => other.Uuid != file.Uuid).ToList();
         var known = others.Append(file).SelectMany(volume => suffixes.Select(suffix => volume.Info.Name + suffix)).ToHashSet();
-        // With its links to templates, whose own folders are elsewhere.
+        // The whole directory can go if it otherwise contains only links to templates.
         var isFolderGone = folder == file.Folders[0] && others.All(other => other.Folders[0] != folder) && entries.All(entry => entry.Kind == EntryKind.File && known.Contains(entry.Name));
         if (isFolderGone && await term.Share.LookAsync(draft) is null)
         {
@@ -138,7 +141,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         else
         {
             await term.Share.MakeFolderAsync(draft);
-            // A folder in a volume's place is somebody's, and not ours to remove.
+            // Leave a directory with a volume's name alone: ovirt-spm did not create it.
             var names = suffixes.Select(suffix => file.Info.Name + suffix).Where(name => entries.Any(entry => entry.Name == name && entry.Kind != EntryKind.Folder)).ToList();
             foreach (var name in names)
             {
@@ -148,7 +151,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
                 }
                 catch (Refusal refused) when (name != names[0])
                 {
-                    // Without its text it is gone, whatever is known here: the next term reads that, and removes the rest.
+                    // The first rename has deleted the volume, so the cached table is stale. The next term rereads it and removes the rest.
                     throw term.Unsure(what, new IOException(refused.Message, refused));
                 }
             }

@@ -2,8 +2,8 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A creation that a former SPM left open: whether the text is there decides it. What it had made went with its workshop, or goes now.</summary>
-/// <param name="tidy">It may have been a snapshot, whose parent is a leaf again.</param>
+/// <summary>Recovers an open creation: it is done if the metadata file exists, and otherwise its files are removed.</summary>
+/// <param name="tidy">Called after a rollback, because the parent of a removed snapshot layer becomes a leaf again.</param>
 sealed class CreatedRule(FileTerm term, FileRemoval removal, Func<Task> tidy) : IRecoveryRule
 {
     public OperationKind Kind => OperationKind.Create;
@@ -13,7 +13,7 @@ sealed class CreatedRule(FileTerm term, FileRemoval removal, Func<Task> tidy) : 
         var outcome = OperationOutcome.Done;
         if (term.Volumes.File(operation.Volume) is not { HasText: true })
         {
-            // Nobody was told of it, and before it began there was no file of that name.
+            // Removal is safe: the creation was not acknowledged, and no file of that name existed before it.
             await removal.ResumeAsync(operation);
             await tidy();
             outcome = OperationOutcome.Undone;
@@ -23,8 +23,8 @@ sealed class CreatedRule(FileTerm term, FileRemoval removal, Func<Task> tidy) : 
     }
 }
 
-/// <summary>The same of a deletion: without its text the volume is gone, and the rest goes.</summary>
-/// <param name="tidy">Its parent may be a leaf again.</param>
+/// <summary>Recovers an open deletion: if the metadata file is gone, the remaining files are removed.</summary>
+/// <param name="tidy">Called after the deletion, because the parent may have become a leaf again.</param>
 sealed class RemovedRule(FileTerm term, FileRemoval removal, Func<Task> tidy, OperationKind kind) : IRecoveryRule
 {
     public OperationKind Kind => kind;

@@ -1,10 +1,12 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>The files of volumes as whoever serves or changes images wants them: each is one segment of a device of its own, open while it is worked on.</summary>
-/// <param name="pathOf">Where the file of a volume is.</param>
+/// <summary>
+/// Presents each volume file to image operations as a device with a single segment. A file stays open while it is in use.
+/// </summary>
+/// <param name="pathOf">Maps a volume name to the path of its file.</param>
 sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf) : IExtentSpace
 {
-    /// <summary>A file ends where it was written last, and has to take what comes: its tables, and a disk that becomes larger.</summary>
+    /// <summary>Extra room for a file to grow into, for qcow2 tables and resizes.</summary>
     const long Room = 1L << 30;
 
     readonly Lock gate = new();
@@ -15,23 +17,23 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
     public static FileSpace Of(FileTerm term) => new(
         term.Share, term.Domain.SectorSize, name => Guid.TryParseExact(name, "D", out var uuid) && term.Volumes.File(uuid) is { } file ? file.Path : throw Refusal.NotFound($"volume {name} was deleted meanwhile."));
 
-    /// <summary>Everything that the file of a disk may come to need; more than that is nobody's to write.</summary>
+    /// <summary>The size limit for writes to the file of a disk with this capacity.</summary>
     public static long MostBytes(long capacityBytes) => CowSizes.MaximumBytes(capacityBytes, 1 << 20) + Room;
 
-    /// <summary>The whole file.</summary>
+    /// <summary>A segment that covers the whole file.</summary>
     public static SegmentReply Whole(string volume, long bytes) => new(volume, 0, bytes);
 
     public VolumeSegment Segment(string volume, SegmentReply segment)
     {
         var data = Find(segment.PvUuid).File.Data;
-        // One that is only read has what is there, and no more.
+        // A file that is opened read-only ends at its current length.
         return new VolumeSegment(data, segment.PvOffsetBytes, Math.Min(segment.LengthBytes, data.SizeBytes));
     }
 
     public IDisposable Open(string volume) => Open(volume, null, readOnly: true, 0);
 
-    /// <summary>For writing, alone (F2).</summary>
-    /// <returns>Null: a program has it open, on whatever host.</returns>
+    /// <summary>Opens the file for writing and locks it exclusively (F2).</summary>
+    /// <returns>Null if a program on any host has the file locked.</returns>
     public IDisposable? TryHold(string volume, long mostBytes)
     {
         var held = Open(volume, null, readOnly: false, mostBytes);
@@ -43,10 +45,10 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
         return null;
     }
 
-    /// <summary>A file that nobody else knows yet.</summary>
+    /// <summary>Opens an unpublished file, which needs no lock.</summary>
     public IDisposable OpenNew(string volume, string path, long mostBytes) => Open(volume, path, readOnly: false, mostBytes);
 
-    /// <summary>Everything that was written to a file is on the disk.</summary>
+    /// <summary>Waits for the file's writes and makes them durable.</summary>
     public async Task FlushAsync(string volume)
     {
         var file = Find(volume).File;
@@ -54,7 +56,7 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
         await file.Data.FlushAsync();
     }
 
-    /// <summary>Makes a file that is held end there.</summary>
+    /// <summary>Sets the length of a file that is open for writing.</summary>
     public Task ResizeAsync(string volume, long sizeBytes) => Find(volume).File.ResizeAsync(sizeBytes);
 
     /// <summary>Completes when every write that was issued to these files has returned.</summary>
@@ -74,7 +76,7 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
         }
     }
 
-    /// <param name="path">Null: where the volume is. One that is being made is nowhere yet, but open.</param>
+    /// <param name="path">The path of an unpublished file; null to look it up, unless the file is already open.</param>
     Use Open(string volume, string? path, bool readOnly, long mostBytes)
     {
         lock (gate)
@@ -85,7 +87,7 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
             }
             else if (there.ReadOnly && !readOnly)
             {
-                // Whoever reads it reads one moment of it.
+                // A reader must see a consistent image.
                 throw Refusal.Conflict($"volume {volume} is being read on the SPM's host; try again when that is done.");
             }
             there.Users++;

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Who may take the last of a file system, and how much may be promised altogether.</summary>
+/// <summary>Enforces the reserve and the over-commit limit in a file domain.</summary>
 sealed class FileSpaceRules(FileTerm term)
 {
     public const long UnitBytes = 1 << 20;
@@ -13,7 +13,7 @@ sealed class FileSpaceRules(FileTerm term)
 
     public static PoolSpace Of(ShareSpace space, SpaceTags rules, long promisedBytes) => new(space.SizeBytes, space.FreeBytes, promisedBytes, rules, UnitBytes);
 
-    /// <summary>A volume that others are made from needs what it has, one that is written what it can become.</summary>
+    /// <summary>Sums the allocated sizes of parents and templates, and the maximum sizes of all other volumes.</summary>
     public static long Promised(IReadOnlyCollection<VolumeInfo> volumes)
     {
         var parents = volumes.Select(volume => volume.Parent).ToHashSet();
@@ -23,12 +23,12 @@ sealed class FileSpaceRules(FileTerm term)
     public static long MostBytes(VolumeSlot slot) =>
         slot.Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(slot.ContentBytes(), UnitBytes) : slot.CapacityBytes;
 
-    /// <summary>What can surely not be had is refused before an hour of copying.</summary>
-    /// <param name="bytes">What will be written.</param>
+    /// <summary>Fails before a long copy if the data does not fit above the reserve.</summary>
+    /// <param name="bytes">The number of bytes that will be written.</param>
     public async Task RefuseFullAsync(long bytes, string what)
     {
         var space = await NowAsync();
-        // An empty volume has a lease, a text and tables.
+        // Even an empty volume needs space for its lease, metadata and qcow2 tables.
         bytes = Math.Max(bytes, UnitBytes);
         if (bytes > space.FreeBytes - space.ReserveBytes)
         {

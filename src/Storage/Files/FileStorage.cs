@@ -3,13 +3,13 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A domain found in a directory: who it is. Anybody's, oVirt's too; enough to read its volumes.</summary>
-/// <param name="Settings">Null for a domain of oVirt that is not adopted.</param>
+/// <summary>Read access to any file domain, including an oVirt domain that has not been adopted.</summary>
+/// <param name="Settings">Null for an oVirt domain that has not been adopted.</param>
 sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings? Settings)
 {
     public Guid Uuid => Description.Domain;
 
-    /// <exception cref="Refusal">No domain is there, or what is there cannot be believed.</exception>
+    /// <exception cref="Refusal">The directory contains no domain, or its metadata is invalid.</exception>
     public static async Task<FileStorage> OpenAsync(IShare share)
     {
         var text = await share.ReadAsync(DomainFiles.Metadata)
@@ -24,7 +24,7 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
 
     public async Task<FileTable> VolumesAsync() => new(FileCatalogue.Read(Uuid, await FoldersAsync()));
 
-    /// <summary>F2: a program on whatever host has it open.</summary>
+    /// <summary>F2: whether a program on any host has the file locked.</summary>
     public bool IsOpen(FileVolume volume)
     {
         try
@@ -40,18 +40,18 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
         }
     }
 
-    /// <summary>Every folder below <c>images</c>, some at a time.</summary>
+    /// <summary>Lists every directory in <c>images</c>, concurrently.</summary>
     public async Task<IReadOnlyList<ImageFolder>> FoldersAsync()
     {
         var names = (await Share.ListAsync(DomainFiles.Images)
             ?? throw Refusal.Damaged($"{Share.Path}: the directory '{DomainFiles.Images}' is missing."))
             .Where(entry => entry.Kind == EntryKind.Folder).Select(entry => entry.Name).ToList();
-        // The share does as many at once as it can; a folder that is gone by now was deleted meanwhile.
+        // The share limits the concurrency. A directory that was deleted meanwhile is skipped.
         var read = await Task.WhenAll(names.Select(async name => await Share.ListAsync($"{DomainFiles.Images}/{name}", VolumeText.Suffix) is { } entries ? new ImageFolder(name, entries) : null));
         return [.. read.OfType<ImageFolder>()];
     }
 
-    /// <returns>Null where there are none.</returns>
+    /// <returns>Null if the settings file does not exist.</returns>
     public static async Task<PoolSettings?> SettingsAsync(IShare share)
     {
         if (await share.ReadAsync(DomainFiles.Settings) is not { } bytes)

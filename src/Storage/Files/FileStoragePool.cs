@@ -3,7 +3,7 @@ using OvirtSpm.VolumeOps.Recovery;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A pool on files, as its SPM answers for it. Lives as long as the SPM's term.</summary>
+/// <summary>Handles the SPM's requests in a file domain, for one term.</summary>
 sealed class FileStoragePool : LeadingPool
 {
     readonly FileTerm term;
@@ -13,7 +13,7 @@ sealed class FileStoragePool : LeadingPool
     readonly FileRemoval removal;
     readonly DiskRemoval disks;
 
-    /// <param name="imager">Makes and changes images in the files of <paramref name="space"/>.</param>
+    /// <param name="imager">Creates and changes images in the files of <paramref name="space"/>.</param>
     public FileStoragePool(
         FileTerm term, FileSpace space, VolumeUses uses, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock, ILogger log)
         : base(term.Journal, term.Domain, term.Fence, clock)
@@ -49,7 +49,10 @@ sealed class FileStoragePool : LeadingPool
 
     public override PoolSpace Space() => FileSpaceRules.Of(term.Space, term.Settings.Space, FileSpaceRules.Promised(term.Volumes.All));
 
-    /// <summary>Nothing of a dead host is in the way here: its locks end, and with them its late writes. Its entries and its key go.</summary>
+    /// <summary>
+    /// Removes a dead host's use entries and revokes its key. It blocks no volumes here, because the server revokes its locks and rejects
+    /// its late writes.
+    /// </summary>
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
         var host = new DeadHostCheck(membership).Checked(hosts, name);
@@ -77,7 +80,7 @@ sealed class FileStoragePool : LeadingPool
         CreateVolumeRequest request, RequestId? id, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
         creation.CreateAsync(request, id, origin, progress, stop);
 
-    /// <summary>A thin volume grows by itself. A raw one gets a larger disk.</summary>
+    /// <summary>Enlarges a raw volume. A thin volume needs no extend, because its file grows on demand.</summary>
     async Task<ExtendVolumeReply> ExtendAsync(ExtendVolumeRequest request)
     {
         var volume = ImageWork.Usable(term.Volumes.Find(request.Volume), "is not extended");

@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>What the SPM knows of its volumes: read once at the takeover, since only the SPM changes them. Any thread may read.</summary>
-/// <remarks>A change costs what it touches, and one copy of a list of references: a pool may have ten thousand volumes.</remarks>
+/// <summary>
+/// A domain's volumes in memory. The SPM loads them once, at the takeover, because no other host changes them. Thread-safe.
+/// </summary>
+/// <remarks>Updates are incremental, because a pool may have ten thousand volumes.</remarks>
 sealed class FileTable
 {
     readonly Lock gate = new();
@@ -21,7 +23,7 @@ sealed class FileTable
         }
     }
 
-    /// <summary>By name, with what can only be seen beside the others.</summary>
+    /// <summary>All volumes, sorted by name, with their chains validated.</summary>
     public ImmutableArray<VolumeInfo> All
     {
         get
@@ -43,7 +45,7 @@ sealed class FileTable
         }
     }
 
-    /// <summary>All that are in this folder.</summary>
+    /// <summary>The volumes in an image directory, including linked templates.</summary>
     public IReadOnlyList<FileVolume> In(string folder)
     {
         lock (gate)
@@ -60,7 +62,7 @@ sealed class FileTable
         }
     }
 
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public VolumeInfo Find(string reference)
     {
         var name = reference.Trim();
@@ -74,7 +76,7 @@ sealed class FileTable
             || namesakes.Contains(volume.Uuid) || volume.Name.StartsWith(name, StringComparison.OrdinalIgnoreCase)));
     }
 
-    /// <summary>Everything with this alias.</summary>
+    /// <summary>The volumes with this alias.</summary>
     public IReadOnlyList<VolumeInfo> Called(string alias)
     {
         lock (gate)
@@ -97,8 +99,8 @@ sealed class FileTable
         }
     }
 
-    /// <summary>What a folder has that a volume was made in, or with.</summary>
-    /// <param name="read">By this folder alone: a template there is at home elsewhere.</param>
+    /// <summary>Updates the table from an image directory in which a volume was created.</summary>
+    /// <param name="read">The volumes in that directory. For a linked template, only the link is recorded.</param>
     public void Put(string folder, IEnumerable<FileVolume> read)
     {
         lock (gate)
@@ -111,7 +113,7 @@ sealed class FileTable
         }
     }
 
-    /// <param name="isFolderGone">With its links to templates.</param>
+    /// <param name="isFolderGone">The directory was removed, too, including its links to templates.</param>
     public void Remove(Guid volume, string folder, bool isFolderGone)
     {
         lock (gate)
@@ -159,7 +161,7 @@ sealed class FileTable
         }
     }
 
-    /// <summary>Of whatever is above this one the chain may be another now.</summary>
+    /// <summary>Revalidates the chain of every volume that depends on the changed one.</summary>
     void Renew(Guid changed)
     {
         var next = all.ToBuilder();
@@ -181,7 +183,7 @@ sealed class FileTable
         all = next.ToImmutable();
     }
 
-    /// <summary>Beside those below it alone: of ten thousand volumes a chain has a few.</summary>
+    /// <summary>Validates the volume against its own chain only, which avoids scanning all volumes.</summary>
     VolumeInfo Joined(FileVolume volume)
     {
         if (volume.Info.Parent == Guid.Empty && volume.Info.Tags.PartOf is null)
@@ -201,7 +203,7 @@ sealed class FileTable
         return VolumeCatalogue.WithChains(chain.ToImmutable())[0];
     }
 
-    /// <returns>Below 0: where it would be, inverted.</returns>
+    /// <returns>The index, or the bitwise complement of the insertion point if the name is absent.</returns>
     int PlaceOf(string name)
     {
         var (low, high) = (0, all.Length - 1);

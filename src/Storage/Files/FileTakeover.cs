@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Takes a pool on files over.</summary>
-/// <param name="saw">Told of its space each second while this host leads.</param>
+/// <summary>Starts SPM terms in a file domain.</summary>
+/// <param name="saw">Called with the pool's space once a second while this host is SPM.</param>
 sealed class FileTakeover(FileDomain domain, TimeProvider clock, PoolCounters counters, Action<PoolSpace> saw) : ITakeover
 {
     public Task<TermStart> BeginAsync(PoolFence fence) => FileTerm.BeginAsync(domain, fence, clock, counters, saw);

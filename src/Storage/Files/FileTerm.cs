@@ -2,21 +2,22 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>One term as SPM of a domain on files.</summary>
+/// <summary>One term as SPM of a file domain.</summary>
 /// <remarks>
-/// F1: whatever makes, changes or removes a volume is one rename into or out of the folder of the SPM's epoch. Before a new SPM serves it removes the
-/// folders of lower epochs. A late step of its predecessor then finds no folder, and fails in the server:
+/// F1: every creation, change or removal of a volume is one rename into or out of the staging directory of the SPM's epoch. A new SPM
+/// removes the directories of lower epochs before it serves requests, so a predecessor's late rename fails on the server:
 /// <code>
-/// SPM of epoch 7                                    SPM of epoch 8
-/// asks the fence, is stopped
-///                                                   takes the lease, makes spm.d/8, removes spm.d/7, reads the volumes
-/// goes on: rename spm.d/7/x to images/x: no such file
-/// </code></remarks>
+/// SPM of epoch 7                     SPM of epoch 8
+/// checks the fence, stalls
+///                                    acquires the lease, creates spm.d/8, removes spm.d/7, reads the volumes
+/// renames spm.d/7/x: no such file
+/// </code>
+/// </remarks>
 sealed class FileTerm : ITerm
 {
     static readonly TimeSpan JournalPause = TimeSpan.FromSeconds(1), TidyingLimit = TimeSpan.FromSeconds(1);
 
-    /// <summary>An NFS server gives the locks of a host that is gone free within its lease time: 90 s, unless somebody changed it.</summary>
+    /// <summary>An NFS server releases a dead host's locks within its lease time, 90 s by default.</summary>
     static readonly TimeSpan LocksLast = TimeSpan.FromMinutes(2), LockPause = TimeSpan.FromMilliseconds(100);
 
     readonly TimeProvider clock;
@@ -45,7 +46,7 @@ sealed class FileTerm : ITerm
 
     public PoolSettings Settings { get; private set; }
 
-    /// <summary>Of the file system, when it was looked at last.</summary>
+    /// <summary>The file system's size and free space at the last poll.</summary>
     public ShareSpace Space { get; private set; }
 
     public uint? Seqno => null;
@@ -54,8 +55,8 @@ sealed class FileTerm : ITerm
 
     string Workshop => DomainFiles.Workshop(Fence.Epoch);
 
-    /// <summary>Takes the pool over: nothing of a former SPM can take effect any more, then what is there is read.</summary>
-    /// <param name="saw">Told of the pool's space each second.</param>
+    /// <summary>Takes over the pool: shuts out former SPMs (F1, F3), and then reads the volumes.</summary>
+    /// <param name="saw">Called with the pool's space once a second.</param>
     public static async Task<TermStart> BeginAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters? counters = null, Action<PoolSpace>? saw = null)
     {
         var started = clock.GetTimestamp();
@@ -124,12 +125,12 @@ sealed class FileTerm : ITerm
                 Space = await Share.SpaceAsync();
                 var space = FileSpaceRules.Of(Space, Settings.Space, FileSpaceRules.Promised(Volumes.All));
                 saw?.Invoke(space with { IsChanging = Journal.Open.Any() });
-                // R25: an SPM whose lease was taken away by hand finds it out.
+                // R25: reread the lease, in case an operator has reset it.
                 await Fence.ConfirmAsync();
             }
             catch (IOException failed)
             {
-                // R6: it may still land.
+                // R6: a failed write may still land, so the term ends.
                 Fence.Close(failed.Message);
             }
         }
@@ -139,20 +140,20 @@ sealed class FileTerm : ITerm
         }
         try
         {
-            // How the last operations ended: a successor would look after them again.
+            // Record the last outcomes, so that the next SPM does not recover those operations.
             await WriteJournalAsync();
         }
         catch (IOException failed)
         {
             Fence.Close(failed.Message);
         }
-        // What is left of a former change goes with the next SPM's takeover, too.
+        // Wait only briefly for background cleanup; the next takeover removes whatever is left.
         await Task.WhenAny(WhenTidyAsync(), Pause.ForAsync(TidyingLimit, clock, CancellationToken.None));
         await Domain.WhenControlWritesReturnedAsync();
         Domain.UnlockTerm();
     }
 
-    /// <summary>For what nobody waits for: space that comes back.</summary>
+    /// <summary>Runs cleanup that no request waits for, such as freeing a deleted volume's space.</summary>
     public void InBackground(Func<Task> tidy)
     {
         var task = TidyAsync(tidy);
@@ -160,7 +161,7 @@ sealed class FileTerm : ITerm
         task.ContinueWith(done => tidying.TryRemove(done, out _), TaskContinuationOptions.ExecuteSynchronously);
     }
 
-    /// <summary>What was begun by now in the background has ended.</summary>
+    /// <summary>Completes when the background cleanup started so far has finished.</summary>
     public Task WhenTidyAsync() => Task.WhenAll(tidying.Keys);
 
     static async Task TidyAsync(Func<Task> tidy)
@@ -171,7 +172,7 @@ sealed class FileTerm : ITerm
         }
         catch (IOException)
         {
-            // The next SPM removes the workshop.
+            // The next SPM removes the staging directory.
         }
     }
 
@@ -181,14 +182,14 @@ sealed class FileTerm : ITerm
         closing.TrySetResult();
     }
 
-    /// <summary>A name in the workshop that nobody else has.</summary>
+    /// <summary>Returns a new, unique path in the staging directory.</summary>
     public string Draft() => $"{Workshop}/{Interlocked.Increment(ref drafts)}";
 
-    /// <summary>Where a volume's file waits to be overwritten, under this SPM or the next.</summary>
+    /// <summary>The staging path of a deleted volume that this SPM or the next must wipe.</summary>
     public string WipedDraft(Guid volume) => $"{Workshop}/{FileWiping.Prefix}{volume}";
 
-    /// <summary>F1: the step by which a change happens, or does not.</summary>
-    /// <exception cref="Refusal">It did not happen, or that is not known.</exception>
+    /// <summary>F1: performs the fenced rename that commits a change.</summary>
+    /// <exception cref="Refusal">The rename failed, or its outcome is unknown.</exception>
     public async Task MoveAsync(string from, string to, string what)
     {
         Interlocked.Increment(ref steps);
@@ -210,7 +211,7 @@ sealed class FileTerm : ITerm
                 case MoveOutcome.InTheWay:
                     throw Refusal.Conflict($"{what}: {to} already exists. Another program created it; nothing was changed.");
             }
-            // R1: it happened; whether a successor had read the folder before is not known once the deadline has passed.
+            // R1: after the deadline, the rename is not acknowledged, because a successor may already have read the directory.
             if (!Fence.MayWrite())
             {
                 counters.Unknown();
@@ -230,21 +231,26 @@ sealed class FileTerm : ITerm
         }
     }
 
-    /// <summary>R6: what is known here may be older than the storage from now on, so this term ends. The next one reads what is there.</summary>
+    /// <summary>
+    /// R6: ends the term after a call with an unknown outcome, because the cached state may be stale. The next term rereads it.
+    /// </summary>
     public Refusal Unsure(string what, IOException failed)
     {
         Fence.Close(failed.Message);
         return Refusal.Unknown($"{what}, or the outcome is unknown: {failed.Message} It is safe to try again in a moment.");
     }
 
-    /// <summary>For a change of several steps in the folder of an image: a deletion that takes a whole folder must not take along what is just being added.</summary>
+    /// <summary>
+    /// Serializes multi-step changes to image directories, so that a deletion cannot remove a directory while a volume is being added to
+    /// it.
+    /// </summary>
     public async Task<IDisposable> AloneInFoldersAsync()
     {
         await folders.WaitAsync();
         return new Turn(folders);
     }
 
-    /// <summary>An operation that a successor has to know of, before its first step.</summary>
+    /// <summary>Records an operation durably in the journal. Call this before the operation's first step.</summary>
     public async Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, Guid volume, long fromBytes = 0, long toBytes = 0)
     {
         var operation = Journal.Begin(kind, request, volume, fromBytes, toBytes);
@@ -262,7 +268,7 @@ sealed class FileTerm : ITerm
             Journal.Leave(operation);
             if (failed is IOException)
             {
-                // R6: it may still land.
+                // R6: the failed write may still land, so the term ends.
                 Fence.Close(failed.Message);
                 throw Refusal.Unknown($"it is not known whether volume {volume} was changed: {failed.Message}. It is safe to try again.");
             }
@@ -271,14 +277,14 @@ sealed class FileTerm : ITerm
         return operation;
     }
 
-    /// <summary>Changes what stands in <see cref="DomainFiles.Settings"/>.</summary>
+    /// <summary>Replaces <see cref="DomainFiles.Settings"/>.</summary>
     public async Task SetAsync(PoolSettings settings)
     {
         await ReplaceAsync(DomainFiles.Settings, settings.ToBytes(), "the settings were not changed");
         Settings = settings;
     }
 
-    /// <summary>Puts a text in the place of the one that is there.</summary>
+    /// <summary>Replaces a file atomically.</summary>
     public async Task ReplaceAsync(string path, byte[] text, string what)
     {
         var draft = Draft();
@@ -289,13 +295,13 @@ sealed class FileTerm : ITerm
         }
         catch (Refusal)
         {
-            // A file system without space for it has room for a part.
+            // A full file system may have left a partial file.
             InBackground(() => Share.RemoveAsync(draft));
             throw;
         }
     }
 
-    /// <returns>False when the fence lets nothing through.</returns>
+    /// <returns>False if the fence does not permit the write.</returns>
     async Task<bool> WriteJournalAsync()
     {
         await writing.WaitAsync();
@@ -309,7 +315,10 @@ sealed class FileTerm : ITerm
         }
     }
 
-    /// <summary>First ours, so that no third one takes a lower epoch for the highest; then the others' go.</summary>
+    /// <summary>
+    /// Creates this epoch's staging directory and then removes the earlier ones. In this order, another host always finds the highest
+    /// epoch.
+    /// </summary>
     async Task OpenWorkshopAsync(IReadOnlyList<ulong> former)
     {
         if (!Fence.MayWrite())
@@ -325,16 +334,16 @@ sealed class FileTerm : ITerm
         {
             foreach (var wiped in (await Share.ListAsync(DomainFiles.Workshop(epoch)) ?? []).Where(entry => entry.Name.StartsWith(FileWiping.Prefix, StringComparison.Ordinal)))
             {
-                // What was to be wiped is not just removed: the journal has it, and its rule goes on.
+                // Keep volumes that still have to be wiped; recovery resumes them from the journal.
                 await MoveAsync($"{DomainFiles.Workshop(epoch)}/{wiped.Name}", $"{Workshop}/{wiped.Name}", "the pool was not taken over");
             }
-            // A step of that SPM that lands meanwhile has landed before the volumes are read, or does not any more.
+            // A late rename of that SPM either lands before this removal, and so before the volumes are read, or fails.
             await Share.RemoveAsync(DomainFiles.Workshop(epoch));
         }
         var uses = new VolumeUses(Share);
         foreach (var over in (await uses.AllAsync()).Where(user => user.Use == VolumeUse.Work))
         {
-            // Of a former SPM: nobody else works on volumes.
+            // Only an SPM writes Work entries, so this one is from an earlier term.
             await uses.RemoveAsync(over);
         }
     }

@@ -2,33 +2,33 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>All volumes of a domain on files at one moment, and how to say them to people.</summary>
+/// <summary>A listing of a file domain's volumes, and their API descriptions.</summary>
 sealed class FileView(ImmutableArray<VolumeInfo> volumes)
 {
     readonly HashSet<Guid> parents = [.. volumes.Select(volume => volume.Parent)];
 
     public ImmutableArray<VolumeInfo> Volumes => volumes;
 
-    /// <param name="ground">Where the journal is; null for a domain that has none.</param>
+    /// <param name="ground">Provides the journal; null for a domain that has none.</param>
     public static async Task<FileView> ReadAsync(FileStorage storage, FileDomain? ground = null)
     {
         var files = FileCatalogue.Read(storage.Uuid, await storage.FoldersAsync());
         if (ground is not null && files.Any(file => !file.HasText))
         {
-            // A disk whose text was lost, or one that is made or deleted at this moment: that one the journal names.
+            // Hide files without metadata that the journal shows as being created or deleted. The others have lost their metadata.
             var busy = (await ground.Journal.ReadAsync(null)).State().Open.Select(operation => operation.Volume).ToHashSet();
             files = [.. files.Where(file => file.HasText || !busy.Contains(file.Uuid))];
         }
         return new(VolumeCatalogue.WithChains([.. files.Select(file => file.Info)]));
     }
 
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public VolumeInfo Find(string reference) => VolumeLookup.Find(reference, volumes);
 
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
         volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : volume.AllocatedBytes, activeOn);
 
-    /// <param name="ground">Null for a domain of oVirt, whose hosts write no entries.</param>
+    /// <param name="ground">Null for an oVirt domain, whose hosts write no use entries.</param>
     public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? ground)
     {
         var users = (await new VolumeUses(share).AllAsync()).ToLookup(user => user.Volume);

@@ -2,17 +2,17 @@ namespace OvirtSpm.Storage.Files;
 
 /// <summary>Overwrites the file of a deleted volume with zeros before its space is free.</summary>
 /// <remarks>
-/// Only where something was written: a thin disk of 8 TiB must not fill the file system to be wiped. Real zeros, since a file system that is asked to
-/// zero a range only notes it. One that never writes in place (btrfs, ZFS, many servers) keeps the old blocks all the same.
+/// Only ranges with data are overwritten, so that wiping a sparse 8 TiB disk does not fill the file system. Real zeros are written, because
+/// a request to zero a range only updates metadata. A copy-on-write file system (btrfs, ZFS, many servers) keeps the old blocks regardless.
 /// </remarks>
 static class FileWiping
 {
-    /// <summary>What a successor goes on with, in the workshop: the name of the volume follows.</summary>
+    /// <summary>Precedes the volume name in the staging directory, so that a successor can resume the wipe.</summary>
     public const string Prefix = "wipe.";
 
     const int StepBytes = 1 << 20;
 
-    /// <param name="path">Of the file; nothing there is fine.</param>
+    /// <param name="path">The file to wipe, which need not exist.</param>
     public static async Task RunAsync(FileTerm term, string path, IProgress<double>? progress)
     {
         if (await term.Share.LookAsync(path) is not { Kind: EntryKind.File, SizeBytes: > 0 })

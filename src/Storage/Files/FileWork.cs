@@ -3,13 +3,13 @@ using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Work on volumes that are files: held by locks on them (F2), changed by renames (F1).</summary>
+/// <summary>Image operations on files. File locks hold the volumes (F2), and renames change them (F1).</summary>
 sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership, TimeProvider clock)
     : ImageWork(term.Journal, term.Fence)
 {
     static readonly TimeSpan SpacePoll = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Files grow by themselves; what is reckoned for people is reckoned in these.</summary>
+    /// <summary>The unit to which sizes are rounded. Files themselves grow on demand.</summary>
     public const long StepBytes = 1 << 20;
 
     public override long ExtentBytes => StepBytes;
@@ -22,7 +22,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public WriteProtection Protection { get; } = new(term.Share, membership);
 
-    /// <summary>What is not an operation on images itself.</summary>
+    /// <summary>Deletes a volume.</summary>
     public required Func<VolumeInfo, Task> Remove { get; init; }
 
     public override VolumeInfo Find(string reference) => term.Volumes.Find(reference);
@@ -31,7 +31,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override async Task RefreshAsync(VolumeInfo volume)
     {
-        // Of one that is there twice only the whole domain tells.
+        // A duplicated volume can be evaluated only by reading the whole domain.
         if (term.Volumes.File(volume.Uuid) is not { } file || file.Info.Has(VolumeProblemKind.SharedSlot))
         {
             return;
@@ -43,7 +43,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         }
     }
 
-    /// <summary>A volume was made there.</summary>
+    /// <summary>Rereads an image directory after a volume was created in it.</summary>
     public async Task ReadFolderAsync(string folder)
     {
         if (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}", VolumeText.Suffix) is { } entries)
@@ -52,7 +52,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         }
     }
 
-    /// <summary>After a change: whoever takes what was there before for what is there now does harm.</summary>
+    /// <summary>Rereads a volume after a change. A failure ends the term, because acting on the stale state would be unsafe.</summary>
     async Task RereadAsync(VolumeInfo volume, string what)
     {
         try
@@ -84,7 +84,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 await RefuseUsedAsync(volume, others);
                 if (volume.Has(VolumeProblemKind.NoFile))
                 {
-                    continue; // nothing that anybody could have open
+                    continue; // there is no file to lock
                 }
                 await Protection.LiftAsync(
                     term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile."));
@@ -96,7 +96,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 holds.Locked.Add(volume.Uuid);
                 foreach (var former in others)
                 {
-                    // Its host is gone, and nobody has the file open.
+                    // The entry is stale: its host is gone, and no program has the file locked.
                     await uses.RemoveAsync(former);
                 }
                 await RefreshAsync(volume);
@@ -121,7 +121,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public static ImageLayer LayerOf(VolumeInfo volume)
     {
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
-        // A merge brings down what the parent's own disk never had. Where the file may end was said when it was opened.
+        // A merge may grow a qcow2 parent beyond its own capacity. The real limit was set when the file was opened.
         var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : CowSizes.LargestCapacityBytes;
         return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
     }
@@ -137,7 +137,10 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override IDisposable Promise(Guid volume, long bytes, string what) => new FileSpaceRules(term).Promise(volume, bytes, what);
 
-    /// <summary>F1: a new text takes the place of the old one. A template's is in the folder of each disk made from it, too; its own folder counts.</summary>
+    /// <summary>
+    /// F1: replaces the metadata file by a rename. A template also has one in each derived disk's directory; the one in its own directory
+    /// is authoritative.
+    /// </summary>
     public override async Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
     {
         var file = term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");
@@ -160,7 +163,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         return Find(volume.Name);
     }
 
-    /// <summary>The file grows when it is written; there has to be space for it.</summary>
+    /// <summary>Only checks the free space, because the file grows as it is written.</summary>
     public override async Task ExtendAsync(VolumeInfo volume, long bytes)
     {
         var free = (await term.Share.SpaceAsync()).FreeBytes;
@@ -218,10 +221,10 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, VolumeInfo volume, long toBytes = 0) => term.BeginAsync(kind, request, volume.Uuid, 0, toBytes);
 
-    /// <summary>A host that lives is believed. Of one that is gone the locks on the file tell.</summary>
+    /// <summary>Fails if a host that may be alive has the volume active. For other hosts, the file lock decides.</summary>
     async Task RefuseUsedAsync(VolumeInfo volume, IReadOnlyList<VolumeUser> users)
     {
-        // Work is the SPM's: an entry of another one is of a term that is over.
+        // Only an SPM writes Work entries, so any other host's is from an earlier term.
         foreach (var user in users.Where(user => user.Use != VolumeUse.Work))
         {
             if (membership.Keeper?.Hosts.Find(user.HostId) is { State: HostState.Live or HostState.Unknown or HostState.Unreadable } host && host.Generation == user.Generation)
@@ -246,7 +249,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
         public async ValueTask DisposeAsync()
         {
-            // R13: the lock stays until nothing is on its way.
+            // R13: keep the locks until all writes have completed.
             await work.Space.WhenWritesReturnedAsync();
             files.ForEach(file => file.Dispose());
             await work.ProtectAsync(Locked);
@@ -258,7 +261,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 }
                 catch (IOException)
                 {
-                    // It names a life of this host that ends some day, and the file is free.
+                    // The file is unlocked, and the next takeover removes the leftover entry.
                 }
                 work.Uses.Release(entry.Volume);
             }
@@ -267,7 +270,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     VolumeUses Uses => uses;
 
-    /// <summary>Makes those read-only that are parents or templates by now.</summary>
+    /// <summary>Write-protects the given volumes that are parents or templates.</summary>
     async Task ProtectAsync(IEnumerable<Guid> volumes)
     {
         try
@@ -277,7 +280,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         }
         catch (IOException)
         {
-            // The next activation does it.
+            // The next activation sets the protection.
         }
     }
 }

@@ -3,7 +3,7 @@ namespace OvirtSpm.Storage.Files;
 /// <summary>Finds an <see cref="ExternalSnapshot"/> of a volume in a directory.</summary>
 static class ForeignOverlay
 {
-    /// <exception cref="Refusal">The volume has one.</exception>
+    /// <exception cref="Refusal">The volume has an external snapshot.</exception>
     public static async Task RefuseAsync(FileStorage storage, FileVolume file)
     {
         if (await FaultAsync(storage, file) is { } fault)
@@ -12,7 +12,7 @@ static class ForeignOverlay
         }
     }
 
-    /// <returns>A clause about the volume, with the remedy; null without an overlay, and for a volume that no guest writes.</returns>
+    /// <returns>A description of the problem and its remedy; null if there is no overlay or the volume is not a leaf.</returns>
     public static async Task<string?> FaultAsync(FileStorage storage, FileVolume file)
     {
         if (file.Info.Slot is not { Role: VolumeRole.Leaf })
@@ -44,7 +44,7 @@ static class ForeignOverlay
         }
         catch (IOException)
         {
-            // A file that was removed meanwhile.
+            // The file may have been removed meanwhile.
             return false;
         }
     }

@@ -1,67 +1,81 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Port: the directory of a domain on this host. Paths are below it, with '/'; no link is followed.</summary>
-/// <remarks>What is changed is durable when the call returns. A server that does not answer keeps its caller waiting, and nobody else.</remarks>
+/// <summary>
+/// Port: a domain's directory on this host. Paths are relative to it, with '/' as the separator. Listings and lookups do not follow
+/// symbolic links.
+/// </summary>
+/// <remarks>
+/// Written data, renames and removals are durable when the call returns. An unresponsive server blocks only the callers of this share.
+/// </remarks>
 /// <exception cref="IOException">The file system failed; the message names the path.</exception>
 interface IShare : IDisposable
 {
-    /// <summary>What the user called the domain.</summary>
+    /// <summary>The path of the directory on this host.</summary>
     string Path { get; }
 
-    /// <returns>What lies in a folder, in no order; null when there is none.</returns>
-    /// <param name="texts">Of files that end so the text is read, and the sizes of all; null: names and kinds only, which is quicker.</param>
+    /// <returns>The entries, in no particular order; null if the directory does not exist.</returns>
+    /// <param name="texts">
+    /// If set, the result includes all sizes and the contents of files with this suffix. Null returns only names and kinds, which is
+    /// faster.
+    /// </param>
     Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null);
 
-    /// <returns>Null when nothing is there.</returns>
+    /// <returns>Null if the path does not exist.</returns>
     Task<ImageEntry?> LookAsync(string path);
 
-    /// <returns>Null when nothing is there. At most <see cref="LongestText"/> bytes.</returns>
+    /// <returns>At most <see cref="LongestText"/> bytes; null if the file does not exist.</returns>
     Task<byte[]?> ReadAsync(string path);
 
-    /// <summary>Makes a new file, or replaces all of one that nobody else reads.</summary>
+    /// <summary>Creates or overwrites a file. This is not atomic, so the file must have no concurrent readers.</summary>
     Task WriteAsync(string path, ReadOnlyMemory<byte> bytes);
 
-    /// <summary>Makes a new file that reads as zeros.</summary>
-    /// <param name="isWhole">All of its space is taken now.</param>
-    /// <exception cref="Refusal">There is no space for it.</exception>
+    /// <summary>Creates a file that reads as zeros.</summary>
+    /// <param name="isWhole">Preallocate all of its space.</param>
+    /// <exception cref="Refusal">The space cannot be allocated.</exception>
     Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false);
 
-    /// <summary>Gives or takes the write permission of owner and group. Does nothing where the file system does not allow that.</summary>
+    /// <summary>
+    /// Adds write permission for owner and group, or removes all write permission. Does nothing if the file system does not allow it.
+    /// </summary>
     Task SetWritableAsync(string path, bool isWritable);
 
-    /// <summary>Makes a file end there; only of one that nobody else knows.</summary>
+    /// <summary>Sets the length of a file that is not in use.</summary>
     Task ResizeAsync(string path, long sizeBytes);
 
-    /// <returns>False when it is there already.</returns>
+    /// <returns>False if it already exists.</returns>
     Task<bool> MakeFolderAsync(string path);
 
-    /// <summary>One atomic step. A file takes the place of another one; a folder only of nothing.</summary>
+    /// <summary>Renames atomically. A file replaces an existing file; a directory never replaces one that has contents.</summary>
     Task<MoveOutcome> MoveAsync(string from, string to);
 
-    /// <summary>One more name of a file; it takes the place of nothing.</summary>
+    /// <summary>Creates a hard link, unless the target exists.</summary>
     Task<MoveOutcome> LinkAsync(string from, string to);
 
-    /// <summary>Gives a file from outside the domain a name here, too; no byte is copied.</summary>
-    /// <param name="outside">Its whole path on this host.</param>
-    /// <exception cref="Refusal">It may not be taken, or cannot be.</exception>
+    /// <summary>Hard-links a file from outside the domain into it.</summary>
+    /// <param name="outside">The file's absolute path on this host.</param>
+    /// <exception cref="Refusal">The file is not in an allowed directory, or cannot be linked.</exception>
     Task AdoptAsync(string outside, string to);
 
-    /// <summary>Removes the name outside the domain, if it is one of this very file.</summary>
+    /// <summary>Removes an adopted file's old name, if it has the same inode number as the volume's file.</summary>
     Task ForgetAsync(string outside, string taken);
 
-    /// <summary>Removes a file, or a folder with all that is in it; nothing there is fine.</summary>
+    /// <summary>Removes a file or a directory tree. A missing path is not an error.</summary>
     Task RemoveAsync(string path);
 
     Task<ShareSpace> SpaceAsync();
 
-    /// <summary>Why a lock on a file here keeps no other host away: a clause about "it". Null when it does, or nobody else has the file system.</summary>
+    /// <summary>
+    /// Why file locks here do not exclude other hosts, as a clause for a message; null if they do or the file system is local.
+    /// </summary>
     string? WhyNotShared { get; }
 
     /// <summary>Opens a file of leases or records.</summary>
     IControlDevice OpenRecords(string path, bool readOnly, int sectorSize);
 
     /// <summary>Opens the file of a volume.</summary>
-    /// <param name="mostBytes">Up to where it may be written; it reads as zeros from its end to there. Of one that is only read: 0.</param>
+    /// <param name="mostBytes">
+    /// The limit for writes; 0 for the file's current length. The range from the end of the file to the limit reads as zeros.
+    /// </param>
     IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long mostBytes);
 
     const int LongestText = 64 << 10;
@@ -71,12 +85,12 @@ enum MoveOutcome
 {
     Done,
 
-    /// <summary>The file, or a folder on the way, is not there.</summary>
+    /// <summary>The source or a directory in either path does not exist.</summary>
     NotThere,
 
-    /// <summary>Something is where it was to go.</summary>
+    /// <summary>The target already exists.</summary>
     InTheWay,
 }
 
-/// <param name="FreeBytes">For whoever is not root.</param>
+/// <param name="FreeBytes">The space available to unprivileged users.</param>
 readonly record struct ShareSpace(long SizeBytes, long FreeBytes);

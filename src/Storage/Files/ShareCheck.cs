@@ -2,7 +2,7 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Reads everything in a domain's directory and says what cannot be believed, with the place. Changes nothing, guesses nothing.</summary>
+/// <summary>Checks a file domain's records and volumes, and reports each problem with its location. Changes nothing.</summary>
 static class ShareCheck
 {
     public static async Task<CheckReport> RunAsync(Func<Task<FileStorage>> open, Func<Task<FileDomain>> pool)
@@ -50,7 +50,7 @@ static class ShareCheck
         await GroundCheck.RecordsAsync(domain, findings);
     }
 
-    /// <returns>Why its image may not be opened; null when it may, and for a volume that has other problems.</returns>
+    /// <returns>Why the image must not be opened; null if it is sound, or if its file or metadata is missing.</returns>
     public static async Task<string?> HeaderFaultAsync(FileStorage storage, FileVolume file, VolumeInfo volume)
     {
         if (volume.Slot is not { Format: VolumeFormat.Cow } || volume.Has(VolumeProblemKind.NoFile))

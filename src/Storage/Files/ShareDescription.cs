@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A domain on files as people and programs are told of it. Reads only.</summary>
+/// <summary>Builds the API description of a file domain. Writes nothing.</summary>
 static class ShareDescription
 {
     public static async Task<DomainReply> DescribeAsync(FileStorage storage)

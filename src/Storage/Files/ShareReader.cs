@@ -3,14 +3,16 @@ using OvirtSpm.Coordination.UserLeases;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>Answers what only reads, straight from the directory: no lease, no write, whatever hosts are doing.</summary>
+/// <summary>
+/// Answers read-only requests directly from the directory. It takes no lease and writes nothing, so it is safe while hosts are running.
+/// </summary>
 sealed class ShareReader(IShare share) : IStoragePool
 {
     readonly RequestHandlers handlers = HandlersOf(() => FileStorage.OpenAsync(share), () => FileDomain.OpenAsync(share, readOnly: true));
 
-    /// <param name="storage">The domain as it is now.</param>
-    /// <param name="pool">The same; refuses one that only oVirt may lead.</param>
-    /// <param name="events">The pool's history; null to open it in the pool.</param>
+    /// <param name="storage">Reads the current state of the domain.</param>
+    /// <param name="pool">Opens the domain; fails if only oVirt may be its SPM.</param>
+    /// <param name="events">The event log; null to open it on first use.</param>
     public static RequestHandlers HandlersOf(Func<Task<FileStorage>> storage, Func<Task<FileDomain>> pool, EventView? events = null) => new RequestHandlers()
         .On(async (GetDomainRequest _) => await ShareDescription.DescribeAsync(await storage()))
         .On(async (CheckDomainRequest _) => await ShareCheck.RunAsync(storage, pool))
@@ -88,7 +90,7 @@ sealed class ShareReader(IShare share) : IStoragePool
     }
 }
 
-/// <summary>What only a volume group has.</summary>
+/// <summary>The errors for requests that only block domains support.</summary>
 static class Unsupported
 {
     public static Refusal Guard => Refusal.Unsupported(

@@ -1,7 +1,9 @@
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>A file that is given up when the file system is full: taking the pool over and deleting a volume need a few blocks.</summary>
-/// <remarks>Paused guests are resumed only when far more is free, so they do not take it.</remarks>
+/// <summary>
+/// A file that is deleted when the file system is full, because a takeover and a volume deletion each need a few free blocks.
+/// </summary>
+/// <remarks>Paused guests do not consume the freed space, because they are resumed only when far more is free.</remarks>
 static class SpaceReserve
 {
     const int Bytes = 1 << 20;
@@ -18,7 +20,7 @@ static class SpaceReserve
         {
             try
             {
-                // Written, not allocated: NFS 4.1 cannot allocate.
+                // Write zeros, because NFS 4.1 does not support fallocate.
                 await share.WriteAsync(DomainFiles.Reserve, new byte[Bytes]);
             }
             catch (Refusal quota) when (quota.Code == RefusalCode.NoSpace)

@@ -3,21 +3,21 @@ using System.Security.Cryptography;
 
 namespace OvirtSpm.Storage.Files;
 
-/// <summary>What a host does with a volume.</summary>
+/// <summary>How a host uses a volume.</summary>
 enum VolumeUse
 {
     Write,
     Read,
 
-    /// <summary>The SPM works on it.</summary>
+    /// <summary>The SPM is operating on the volume.</summary>
     Work,
 
-    /// <summary>It writes, and nobody else may use it.</summary>
+    /// <summary>The host writes to the volume, and no other host may activate it afterwards.</summary>
     Exclusive,
 }
 
-/// <param name="Generation">Of the host id, when it began.</param>
-/// <param name="Owner">The machine since its start: its guests have the volume open for no longer.</param>
+/// <param name="Generation">The generation of the host id when the entry was written.</param>
+/// <param name="Owner">A hash of the machine id and boot id. No guest outlives that boot.</param>
 sealed record VolumeUser(Guid Volume, int HostId, VolumeUse Use, ulong Generation, string Owner)
 {
     public static VolumeUser Of(Membership host, Guid volume, VolumeUse use) => new(volume, host.Identity.HostId, use, host.Generation, OwnerOf(host.Identity.MapOwner));
@@ -30,10 +30,13 @@ sealed record VolumeUser(Guid Volume, int HostId, VolumeUse Use, ulong Generatio
     }
 }
 
-/// <summary>Which hosts use which volumes: one empty file for each, <c>spm.d/use/VOLUME.HOST.USE.GENERATION.OWNER</c>. One look at the folder tells all.</summary>
+/// <summary>
+/// Records which hosts use which volumes, as empty files named <c>spm.d/use/VOLUME.HOST.USE.GENERATION.OWNER</c>, so one directory listing
+/// returns all entries.
+/// </summary>
 /// <remarks>
-/// For names in messages, and so that of an activation and a change that begin at once at most one goes on: each makes its own entry first, then looks at
-/// the others'. What keeps two programs from one file are their locks on it (F2): an entry that was left behind hurts nobody.
+/// The entries name hosts in messages, and keep an activation and a concurrent change from both proceeding: each writes its own entry and
+/// then reads the others. Data is protected by file locks (F2), so a dead host's entries block nothing.
 /// </remarks>
 sealed class VolumeUses(IShare share)
 {
@@ -41,8 +44,8 @@ sealed class VolumeUses(IShare share)
 
     readonly HashSet<Guid> held = [];
 
-    /// <summary>Takes a volume for one use by this process: the SPM's work, or an activation.</summary>
-    /// <returns>False while another use has it.</returns>
+    /// <summary>Reserves a volume within this process, for either an SPM operation or an activation.</summary>
+    /// <returns>False if it is already reserved.</returns>
     public bool TryHold(Guid volume)
     {
         lock (held)
@@ -61,8 +64,8 @@ sealed class VolumeUses(IShare share)
 
     public async Task<IReadOnlyList<VolumeUser>> AllAsync() => [.. (await share.ListAsync(DomainFiles.Uses) ?? []).Select(entry => Parse(entry.Name)).OfType<VolumeUser>()];
 
-    /// <summary>Durable on return.</summary>
-    /// <returns>Who uses this volume beside it.</returns>
+    /// <summary>Writes an entry durably, replacing this host's earlier entries for the volume.</summary>
+    /// <returns>The other hosts' entries for the volume.</returns>
     public async Task<IReadOnlyList<VolumeUser>> PutAsync(VolumeUser user)
     {
         await share.WriteAsync(PathOf(user), ReadOnlyMemory<byte>.Empty);
@@ -79,7 +82,7 @@ sealed class VolumeUses(IShare share)
     static string PathOf(VolumeUser user) =>
         string.Create(CultureInfo.InvariantCulture, $"{DomainFiles.Uses}/{user.Volume}.{user.HostId}.{words[(int)user.Use]}.{user.Generation}.{user.Owner}");
 
-    /// <returns>Null for what is no entry. A use of a later version counts as writing.</returns>
+    /// <returns>Null if the name is not an entry. An unknown use, as from a later version, counts as writing.</returns>
     static VolumeUser? Parse(string name) =>
         name.Split('.') is [var volume, var host, var use, var generation, var owner] && Guid.TryParseExact(volume, "D", out var uuid)
         && int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && ulong.TryParse(generation, NumberStyles.None, CultureInfo.InvariantCulture, out var life)

@@ -4,8 +4,8 @@ namespace OvirtSpm.Storage.Files;
 
 /// <summary>Keeps the files of snapshots and templates read-only, so that a guest with an outdated path cannot write to them.</summary>
 /// <remarks>
-/// The mode is no record: every activation sets it anew, so a crash or a file system without modes does no harm.
-/// A QEMU that runs as root ignores it.
+/// The mode carries no state: every activation sets it again, so a crash or a file system without modes does no harm. A QEMU that runs as
+/// root ignores it.
 /// </remarks>
 sealed class WriteProtection(IShare share, Membership membership)
 {
@@ -25,7 +25,7 @@ sealed class WriteProtection(IShare share, Membership membership)
         }
     }
 
-    /// <remarks>From the storage: the table of hosts is empty until this host's first renewal.</remarks>
+    /// <remarks>Reads the host ids from the storage, because the host table is empty until this host's first renewal.</remarks>
     async Task<bool> HasAnotherBuildAsync()
     {
         foreach (var holder in await HostWatch.HeldAsync(membership.Ground))

@@ -5,8 +5,8 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>Brings contents into disks of a store and out of them.</summary>
-/// <remarks>What is read is a snapshot that nobody else sees, so a guest may go on writing: its copy is one moment of the disk, as after a power cut.</remarks>
+/// <summary>Imports and exports the contents of a store's disks.</summary>
+/// <remarks>An export reads a private snapshot, so the guest can keep writing, and the copy is crash-consistent.</remarks>
 sealed class LocalContents(ILocalStore store, LocalPorts ports)
 {
     readonly DiskSpace disks = new(ports.Files);
@@ -39,15 +39,15 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
         return true;
     });
 
-    /// <param name="since">A former state of the same disk, which nobody changes meanwhile.</param>
-    /// <param name="file">Gets a qcow2 with what differs.</param>
+    /// <param name="since">An earlier snapshot of the disk, which must not change during the export.</param>
+    /// <param name="file">Receives a qcow2 image with the differences.</param>
     public Task ExportAsync(StoredVolume volume, StoredVolume since, Stream file, IProgress<double> progress, CancellationToken stop) => ReadAsync(volume, since, async (layer, data) =>
     {
         await DifferenceImage.WriteAsync(file, layer.SizeBytes, layer.Runs!, (at, buffer) => data.ReadAsync(at, buffer).AsTask(), progress, stop);
         return true;
     });
 
-    /// <param name="since">As for an export; null: none.</param>
+    /// <param name="since">An earlier snapshot of the disk, for an incremental download; null for a full one.</param>
     public Task DownloadAsync(StoredVolume volume, StoredVolume? since, Download download, CancellationToken stop) => ReadAsync(volume, since, async (layer, _) =>
     {
         await using var disk = new KnownDisk(await Imager.Transfer.OpenAsync([layer], stop), layer.Runs!);
@@ -63,7 +63,7 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
     {
         await using var moment = await store.SnapshotAsync(volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
         using var open = disks.Open(volume.Name, moment.Path, readOnly: true, volume.Notes.SizeBytes);
-        // Of the snapshot: the volume itself may be written while its places are looked up.
+        // Map the snapshot, because the volume itself may be written meanwhile.
         var runs = await moment.RunsAsync(since);
         return await act(open.Layer with { Runs = [.. runs.Select(run => new DiskRun(run.Start, run.Length, run.Kind == RunKind.Zero, run.Kind == RunKind.Same))] }, open.Data);
     }

@@ -2,13 +2,13 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>Makes volumes: empty, from a template or another volume, or from what comes from outside.</summary>
-/// <param name="find">By what a person calls it.</param>
+/// <summary>Creates volumes: empty, from a template or another volume, or from an imported image.</summary>
+/// <param name="find">Resolves a volume reference, such as an alias or a UUID.</param>
 sealed class LocalCreation(
     ILocalStore store, LocalSpace space, LocalContents contents, TemplateShelf shelf, VolumeLocks locks, TimeProvider clock,
     Func<string, Task<StoredVolume>> find, Action<string> note)
 {
-    /// <param name="check">Refuses a name that cannot be kept.</param>
+    /// <param name="check">Rejects an alias or description that cannot be stored.</param>
     public async Task<StoredVolume> CreateAsync(CreateVolumeRequest request, ImageOrigin? outside, Action<VolumeNotes> check, IProgress<double> progress, CancellationToken stop)
     {
         if (!Guid.TryParse(request.Volume, out var uuid) || uuid == Guid.Empty)
@@ -40,7 +40,7 @@ sealed class LocalCreation(
             throw Refusal.Invalid("--now requires a template that has not been fetched: specify it with --parent.");
         }
         request = outside is null ? request : ImageOrigin.Filled(request, outside);
-        // A copy shares its blocks, too, until one of the two is written.
+        // A copy is a snapshot, too: it shares blocks with its source until either is written.
         var origin = (request.Parent ?? request.Source) is { } reference ? await find(reference) : null;
         using var locked = locks.Take([uuid]);
         using var kept = locks.Share(origin is null ? [] : [origin.Uuid]);
@@ -69,12 +69,12 @@ sealed class LocalCreation(
         return await draft.PublishAsync();
     }
 
-    /// <summary>The same volume, with what its template holds now. What it held is gone.</summary>
+    /// <summary>Resets a volume to the newest version of its template, discarding its contents.</summary>
     public async Task<StoredVolume> BeginAnewAsync(StoredVolume volume, CancellationToken stop)
     {
         var all = await store.ListAsync();
         var first = all.FirstOrDefault(other => other.Uuid == volume.Notes.Origin && other.Notes.IsTemplate);
-        // Whoever brings a newer one gives it the name of the old one.
+        // A template is updated by adding a new one with the same alias.
         var versions = all
             .Where(other => other.Notes.IsTemplate && (other == first || (first?.Notes.Alias is { } alias && other.Notes.Alias == alias)))
             .OrderByDescending(other => other.Notes.Created).ToList();
@@ -103,7 +103,7 @@ sealed class LocalCreation(
         return await draft.PublishAsync();
     }
 
-    /// <summary>Makes a template of a volume.</summary>
+    /// <summary>Turns a volume into a template.</summary>
     public async Task<StoredVolume> ShareAsync(StoredVolume volume)
     {
         using var locked = locks.Take([volume.Uuid]);
@@ -116,7 +116,7 @@ sealed class LocalCreation(
         return await draft.PublishAsync();
     }
 
-    /// <exception cref="Refusal">No disk has this size.</exception>
+    /// <exception cref="Refusal">The size is out of range.</exception>
     public static long Checked(long sizeBytes) => sizeBytes is > 0 and <= DomainLimits.DefaultDiskLimitBytes ? sizeBytes
         : throw Refusal.Invalid(
             $"a virtual size of {sizeBytes} bytes is out of range: use 1 byte to {SizeText.Format(DomainLimits.DefaultDiskLimitBytes)}.");

@@ -2,14 +2,14 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>Volumes of a store as people and programs of every kind of domain know them.</summary>
+/// <summary>Converts a store's volumes to the descriptions that all kinds of domain share.</summary>
 static class LocalDescription
 {
-    /// <summary>Of a template that was not fetched, and of a volume that went with its file system.</summary>
+    /// <summary>The states of an unfetched template and of a volume that was lost with its storage.</summary>
     public const string Elsewhere = "elsewhere", Lost = "lost";
 
-    /// <param name="host">The one that has the store.</param>
-    /// <param name="shown">An address without its passwords.</param>
+    /// <param name="host">The name of the store's host.</param>
+    /// <param name="shown">Removes the passwords from a URL.</param>
     public static VolumeReply Describe(StoredVolume volume, Guid domain, string host, Func<string, string> shown)
     {
         var notes = volume.Notes;
@@ -27,7 +27,7 @@ static class LocalDescription
         };
     }
 
-    /// <summary>As <see cref="VolumeReference"/> and moves to other domains know it.</summary>
+    /// <summary>Describes the volume in the form that shared code such as <see cref="VolumeReference"/> expects.</summary>
     public static VolumeInfo InfoOf(StoredVolume volume, Guid domain) => new(
         volume.Name, volume.Uuid, volume.AllocatedBytes, VolumeTags.Finished(volume.Uuid, Guid.Empty, 0), SlotOf(volume.Notes, domain), []);
 
@@ -43,21 +43,23 @@ static class LocalDescription
         Role = notes.IsTemplate ? VolumeRole.Shared : VolumeRole.Leaf,
     };
 
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public static StoredVolume Find(string reference, IReadOnlyList<StoredVolume> volumes, Guid domain)
     {
         var found = VolumeLookup.Find(reference, volumes.Select(volume => InfoOf(volume, domain)));
         return volumes.First(volume => volume.Uuid == found.Uuid);
     }
 
-    /// <summary>As <see cref="Find"/>, but of templates with one name it is the newest: that is how an image is updated.</summary>
+    /// <summary>
+    /// Like <see cref="Find"/>, but chooses the newest of several templates with the same alias, which are versions of one image.
+    /// </summary>
     public static StoredVolume FindNewest(string reference, IReadOnlyList<StoredVolume> volumes, Guid domain) =>
         volumes.Where(volume => volume.Notes.Alias == reference.Trim()).ToList() is { Count: > 1 } named
         && named.TrueForAll(volume => volume.Notes.IsTemplate)
             ? named.MaxBy(volume => volume.Notes.Created)!
             : Find(reference, volumes, domain);
 
-    /// <summary>Where programs of this host find it while it is attached.</summary>
+    /// <summary>The volume's path on this host while it is attached.</summary>
     public static string PathOf(VolumeReply volume, ILocalStore store) => store.PathOf(new StoredVolume(
         new VolumeNotes(Guid.Parse(volume.Volume), volume.Format == "tree" ? VolumeContent.Tree : VolumeContent.Disk, volume.VirtualSizeBytes) { IsTemplate = volume.Role == "template" }, 0));
 

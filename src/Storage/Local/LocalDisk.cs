@@ -3,11 +3,11 @@ using OvirtSpm.DataPath.Disks;
 
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>How guests and containers of this host use a volume of its own disks.</summary>
+/// <summary>Builds the QEMU, libvirt or LXC configuration for an activated local volume.</summary>
 static class LocalDisk
 {
-    /// <param name="path">Where the store has it.</param>
-    /// <param name="home">Where a container keeps what must outlive its tree; null: nowhere.</param>
+    /// <param name="path">The path of the attached volume.</param>
+    /// <param name="home">The container's persistent home directory; null for none.</param>
     public static ActivateVolumeReply Describe(StoredVolume volume, string path, bool readOnly, string? home)
     {
         var most = Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes);

@@ -2,12 +2,14 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>Where containers keep what must outlive their trees: a directory for each, on another file system.</summary>
+/// <summary>
+/// The home directories of containers, which are on another file system so that they survive the loss or reset of a tree.
+/// </summary>
 static partial class LocalHomes
 {
-    /// <returns>Null where the domain has none, and for disks.</returns>
+    /// <returns>Null for a disk, or if the domain has no home directories.</returns>
     public static string? Of(StoreSettings settings, VolumeNotes volume) => settings.Homes is not { } homes || volume.Content == VolumeContent.Disk ? null
-        // By its name, so that a machine finds it again that is made anew; a name that leads elsewhere is not one.
+        // Use the alias, so that a recreated container finds its home again, unless it is unsafe as a path component.
         : $"{homes}/{(volume.Alias is { } alias && Plain().IsMatch(alias) ? alias : volume.Name)}";
 
     [GeneratedRegex(@"\A[\p{L}\p{N}_][\p{L}\p{N}_. -]*\z")]

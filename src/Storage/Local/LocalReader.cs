@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>Answers what only reads, whoever owns the store.</summary>
+/// <summary>Answers read-only requests, whichever process owns the store.</summary>
 static class LocalReader
 {
     public static RequestHandlers HandlersOf(ILocalStore store, string host, ITemplateSources templates) => new RequestHandlers { Otherwise = request => Refuse(request, store) }
@@ -32,7 +32,7 @@ static class LocalReader
         return new CheckReport(finding.Ok, [finding]);
     }
 
-    /// <summary>What only means something where several hosts share a domain.</summary>
+    /// <summary>The error for a request that local domains do not support.</summary>
     static Refusal Refuse(IPoolRequest request, ILocalStore store) => Refusal.Unsupported(request switch
     {
         AddDeviceRequest => store.HowToAddDevice,

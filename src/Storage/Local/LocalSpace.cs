@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>Who may take the last of a store, and how much may be promised altogether.</summary>
+/// <summary>Enforces the reserve and the over-commit limit in a local domain.</summary>
 sealed class LocalSpace(ILocalStore store)
 {
     const long UnitBytes = 1 << 20;
@@ -10,9 +10,9 @@ sealed class LocalSpace(ILocalStore store)
     public PoolSpace Of(StoreSpace space, IReadOnlyList<StoredVolume> volumes) =>
         new(space.SizeBytes, space.FreeBytes, volumes.Sum(Promised), store.Settings.Space, UnitBytes);
 
-    /// <param name="writtenBytes">What will surely be written.</param>
-    /// <param name="promisedBytes">By how much more the volumes may grow then.</param>
-    /// <param name="what">What is not done otherwise.</param>
+    /// <param name="writtenBytes">The space that is needed immediately.</param>
+    /// <param name="promisedBytes">The amount added to the total size that the volumes can grow to.</param>
+    /// <param name="what">The start of the error message, such as "volume X was not created".</param>
     public async Task RefuseFullAsync(long writtenBytes, long promisedBytes, string what)
     {
         var space = await NowAsync();

@@ -6,18 +6,18 @@ using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>What a pool on this host's own disks needs of the host.</summary>
-/// <param name="Host">Its name, for people.</param>
-/// <param name="Imager">The tools that bring contents in and out.</param>
+/// <summary>The host services that a local domain needs.</summary>
+/// <param name="Host">The host's name, for display.</param>
+/// <param name="Imager">Creates the image tool for imports and exports.</param>
 sealed record LocalPorts(
     string Host, ITemplateSources Templates, IDiskFiles Files, Func<DiskSpace, IVolumeImager> Imager, IChoice Choice, TimeProvider Clock)
 {
-    /// <summary>Takes warnings for the user.</summary>
+    /// <summary>Receives warnings for the user.</summary>
     public Action<string> Note { get; init; } = _ => { };
 }
 
-/// <summary>A pool on this host's own disks, as the one process that owns it answers for it.</summary>
-/// <remarks>No lease, no journal: nobody else comes, and each change is one step of the store.</remarks>
+/// <summary>Handles the requests for a local domain in the process that owns it.</summary>
+/// <remarks>It needs no lease or journal, because there is one owner and each change is atomic in the store.</remarks>
 sealed class LocalStoragePool : IWorkingPool
 {
     readonly ILocalStore store;
@@ -63,13 +63,16 @@ sealed class LocalStoragePool : IWorkingPool
         return await handlers.AnswerAsync(request, progress, stop);
     }
 
-    /// <exception cref="Refusal">Unknown or ambiguous.</exception>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public async Task<StoredVolume> FindAsync(string reference) => LocalDescription.Find(reference, await store.ListAsync(), store.Uuid);
 
     async Task<StoredVolume> FindNewestAsync(string reference) =>
         LocalDescription.FindNewest(reference, await store.ListAsync(), store.Uuid);
 
-    /// <summary>Gives programs of this host a way to a volume. One that resets begins with its template as that is now.</summary>
+    /// <summary>
+    /// Makes a volume accessible to programs on this host. A lost volume, or an inactive one with <c>--reset</c>, is first recreated from
+    /// its template.
+    /// </summary>
     public async Task<(StoredVolume Volume, string Path)> AttachAsync(string reference, bool readOnly, CancellationToken stop = default)
     {
         var volume = await FindAsync(reference);
@@ -94,7 +97,7 @@ sealed class LocalStoragePool : IWorkingPool
         return (volume, await store.AttachAsync(volume, readOnly));
     }
 
-    /// <param name="force">Also while a program has it open.</param>
+    /// <param name="force">Skip the check for programs that have the volume open.</param>
     public async Task<VolumeReply> DetachAsync(string reference, bool force)
     {
         var volume = await FindAsync(reference);
@@ -118,7 +121,7 @@ sealed class LocalStoragePool : IWorkingPool
     public async Task ExportVolumeAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
         await contents.ExportAsync(await DiskAsync(reference, "exported"), path, format, progress, stop);
 
-    /// <summary>Writes what differs from a former state of the same disk into a new qcow2.</summary>
+    /// <summary>Writes the differences from an earlier snapshot of the disk as a qcow2 image.</summary>
     public async Task ExportSinceAsync(string reference, string since, Stream file, IProgress<double> progress, CancellationToken stop)
     {
         var volume = await DiskAsync(reference, "exported");
@@ -151,7 +154,7 @@ sealed class LocalStoragePool : IWorkingPool
     static Refusal NotMoved => Refusal.Unsupported("volumes on local storage share blocks with each other, "
         + "so they can be copied but not moved: use 'spm volume export', then 'spm volume import'.");
 
-    /// <summary>Of requests about a volume that is there.</summary>
+    /// <summary>The existing volume that a request acts on; null for other requests.</summary>
     static string? VolumeOf(IPoolRequest request) => request switch
     {
         CreateVolumeRequest => null,
@@ -213,7 +216,9 @@ sealed class LocalStoragePool : IWorkingPool
         }
     }
 
-    /// <summary>Below a volume here there is only its template, and only while it is linked to that.</summary>
+    /// <summary>
+    /// Collapses a linked volume by making it independent of its template. Other local volumes have no chain to collapse.
+    /// </summary>
     async Task<VolumeReply> UnlinkAsync(VolumeChange.Collapse asked, IProgress<double> progress, CancellationToken stop)
     {
         var volume = await FindAsync(asked.Volume);
@@ -328,7 +333,7 @@ sealed class LocalStoragePool : IWorkingPool
         var volume => volume,
     };
 
-    /// <summary>A former state that stays as it is until it is let go: what changes in it meanwhile would be missing from the copy.</summary>
+    /// <summary>Finds and locks the base of an incremental export. If it changed meanwhile, the export would be incomplete.</summary>
     async Task<(StoredVolume Former, IDisposable Kept)> FormerAsync(StoredVolume volume, string reference)
     {
         var former = await DiskAsync(reference, "compared");
@@ -370,7 +375,7 @@ sealed class LocalStoragePool : IWorkingPool
 
     VolumeReply Describe(StoredVolume volume) => LocalDescription.Describe(volume, store.Uuid, ports.Host, ports.Templates.Shown);
 
-    /// <summary>Of a volume that has just got its name.</summary>
+    /// <summary>Describes a newly created or renamed volume, listing any others with the same alias.</summary>
     VolumeReply Introduce(StoredVolume volume, IReadOnlyList<StoredVolume> all)
     {
         var namesakes = volume.Notes.Alias is { } alias ? all.Where(other => other.Notes.Alias == alias && other.Uuid != volume.Uuid).Select(other => other.Name).ToList() : [];

@@ -1,23 +1,23 @@
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>A volume as a store has it at one moment.</summary>
-/// <param name="AllocatedBytes">What it takes, blocks that it shares with others included.</param>
+/// <summary>The state of a volume when the store was queried.</summary>
+/// <param name="AllocatedBytes">The space that the volume uses, including shared blocks.</param>
 sealed record StoredVolume(VolumeNotes Notes, long AllocatedBytes)
 {
     public Guid Uuid => Notes.Uuid;
 
     public string Name => Notes.Name;
 
-    /// <summary>False: it is only known. A template was not fetched yet; a volume went with the file system that was made anew.</summary>
+    /// <summary>False if only its metadata exists: the template has not been fetched, or the volume was lost with its storage.</summary>
     public bool IsThere { get; init; } = true;
 
-    /// <summary>What would be free without it; null where that takes long to find out.</summary>
+    /// <summary>The space that deleting the volume would free; null if not computed, as that can be slow.</summary>
     public long? OwnBytes { get; init; }
 
-    /// <summary>Programs of this host may use it.</summary>
+    /// <summary>Whether and how the volume is activated.</summary>
     public VolumeUse Use { get; init; }
 
-    /// <summary>Why it cannot be used: a clause; null when it can.</summary>
+    /// <summary>Why the volume cannot be used; null if it can.</summary>
     public string? Problem { get; init; }
 }
 

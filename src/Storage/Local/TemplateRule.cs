@@ -1,11 +1,11 @@
 namespace OvirtSpm.Storage.Local;
 
-/// <summary>What is done with a template is done to all that will be made from it: only what leaves it as it is is allowed.</summary>
+/// <summary>Restricts the requests on a template, because a change to it would affect every volume later created from it.</summary>
 static class TemplateRule
 {
     public const string Reason = "VDI_IS_TEMPLATE";
 
-    /// <summary>A request that a later version adds is refused until somebody names it here.</summary>
+    /// <summary>An allow list, so that new kinds of request are rejected by default.</summary>
     public static bool Allows(IPoolRequest request) =>
         request is GetVolumeRequest or CheckVolumeRequest or MeasureVolumeRequest or ListSnapshotsRequest or VolumeChange.Describe or FetchTemplateRequest or ForgetTemplateRequest;
 

@@ -9,45 +9,47 @@ enum VolumeContent
     Tree,
 }
 
-/// <summary>What is kept of a volume beside its content. Stored: a name keeps its meaning for ever, and new ones may be absent.</summary>
-/// <param name="SizeBytes">Of a disk: what its guest sees. Of a tree: the most that it may hold; 0 for no limit.</param>
+/// <summary>A volume's metadata. It is stored on disk, so property names must keep their meaning, and new ones must be optional.</summary>
+/// <param name="SizeBytes">A disk's virtual size. For a tree, the quota in addition to its initial contents; 0 for no limit.</param>
 sealed record VolumeNotes(Guid Uuid, VolumeContent Content, long SizeBytes)
 {
     public string Name => Uuid.ToString();
 
-    /// <summary>The name for people, as they typed it.</summary>
+    /// <summary>The name that the user gave the volume.</summary>
     public string? Alias { get; init; }
 
-    /// <summary>All that is said of it, where that is more than an alias.</summary>
+    /// <summary>The full description; null if there is only an alias.</summary>
     public string? Description { get; init; }
 
     public DateTimeOffset Created { get; init; }
 
-    /// <summary>The template or volume that it was made from; <see cref="Guid.Empty"/>: none.</summary>
+    /// <summary>The template or volume that it was created from; <see cref="Guid.Empty"/> for none.</summary>
     public Guid Origin { get; init; }
 
-    /// <summary>Nobody writes it any more.</summary>
+    /// <summary>The volume is a read-only template.</summary>
     public bool IsTemplate { get; init; }
 
-    /// <summary>Of a template that lives elsewhere: where.</summary>
+    /// <summary>The source of a template that is fetched from outside the domain.</summary>
     public TemplateOrigin? From { get; init; }
 
-    /// <summary>All of its space was taken when it was made.</summary>
+    /// <summary>The volume is preallocated.</summary>
     public bool IsWhole { get; init; }
 
-    /// <summary>Of a tree: what it held when it was made; nobody counts it afterwards.</summary>
+    /// <summary>A tree's disk usage when it became a template, which derived volumes inherit. It is not updated.</summary>
     public long ContentBytes { get; init; }
 
-    /// <summary>Each activation begins with its template as that is then.</summary>
+    /// <summary>Each activation resets the volume to the newest version of its template.</summary>
     public bool Resets { get; init; }
 
-    /// <summary>What it has not itself it reads from <see cref="Origin"/>, which may not be on this host.</summary>
+    /// <summary>Unwritten blocks are read from the template <see cref="Origin"/>, which need not have been fetched.</summary>
     public bool IsLinked { get; init; }
 
-    /// <summary>Of a linked volume: what tells the content of its template from another one at the same address.</summary>
+    /// <summary>The version of the template that a linked volume was created from, for detecting a changed source.</summary>
     public string? Edition { get; init; }
 }
 
-/// <param name="Uri">As it was given, with passwords.</param>
-/// <param name="Format">Declared, never guessed: <c>raw</c>, <c>qcow2</c>, <c>vpc</c>, <c>vmdk</c> or <c>tree</c>.</param>
+/// <param name="Uri">The source's URL, including any password.</param>
+/// <param name="Format">
+/// The declared format, which is never probed: <c>raw</c>, <c>qcow2</c>, <c>vpc</c>, <c>vmdk</c> or <c>tree</c>.
+/// </param>
 sealed record TemplateOrigin(string Uri, string Format, bool AllowDevices = false);

@@ -2,11 +2,11 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Who has a block device open.</summary>
+/// <summary>Finds out what has a block device open.</summary>
 static class DeviceUsers
 {
     /// <param name="number"><c>MAJOR:MINOR</c> of a device that is open.</param>
-    /// <returns>As a clause.</returns>
+    /// <returns>A description for messages, such as "process 4711".</returns>
     public static string Describe(string number)
     {
         foreach (var process in Directory.EnumerateDirectories("/proc").Where(path => int.TryParse(Path.GetFileName(path), out _)))
@@ -20,7 +20,7 @@ static class DeviceUsers
             }
             catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
             {
-                // It ended meanwhile.
+                // The process has exited or is inaccessible.
             }
         }
         return "a file system or another device on it";

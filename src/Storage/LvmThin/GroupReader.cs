@@ -5,8 +5,10 @@ using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Reads a volume group of this host from its devices: lvm2 is asked once where they are, and whether it would work on the group.</summary>
-/// <remarks>So whatever else changes the group is seen at the next look, which costs two reads.</remarks>
+/// <summary>
+/// Reads a local volume group directly from its devices. lvm2 is run only to find them, and to check that the group is usable.
+/// </summary>
+/// <remarks>Each call polls the metadata headers, which is cheap, so changes by other programs are seen immediately.</remarks>
 sealed class GroupReader : IDisposable
 {
     const string Package = "lvm2";
@@ -20,7 +22,7 @@ sealed class GroupReader : IDisposable
 
     public string Name { get; }
 
-    /// <exception cref="Refusal">lvm2 does not know the group, or would not work on it.</exception>
+    /// <exception cref="Refusal">The group does not exist, or is exported, partial or shared.</exception>
     public static async Task<GroupReader> OpenAsync(string name)
     {
         var reader = new GroupReader(name);
@@ -41,7 +43,7 @@ sealed class GroupReader : IDisposable
             {
                 return group;
             }
-            // Its devices were exchanged, as pvmove and vgreduce do.
+            // Its devices may have changed, as with pvmove and vgreduce.
             await FindDevicesAsync();
             return await TryReadAsync()
                 ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "

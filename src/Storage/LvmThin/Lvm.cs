@@ -1,14 +1,16 @@
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>lvm2's own commands: they change the group and the kernel's pool together, and the host's administrator uses them, too.</summary>
-/// <remarks>One at a time: lvm2 would let them wait for each other anyway, in no order.</remarks>
+/// <summary>
+/// Runs lvm2's commands, which keep the metadata and the kernel's pool consistent, and coordinate with an administrator's commands.
+/// </summary>
+/// <remarks>Changes run one at a time. lvm2 would serialize them anyway, but in no particular order.</remarks>
 sealed class Lvm
 {
     const string Package = "lvm2";
 
     readonly SemaphoreSlim alone = new(1);
 
-    /// <exception cref="Refusal">lvm2 says why it did not do it.</exception>
+    /// <exception cref="Refusal">The command failed; the message includes lvm2's error.</exception>
     public async Task RunAsync(string what, string command, params IEnumerable<string> arguments)
     {
         if (await TryAsync(command, arguments) is { } complaint)
@@ -17,7 +19,7 @@ sealed class Lvm
         }
     }
 
-    /// <returns>What lvm2 complains of; null: it was done.</returns>
+    /// <returns>lvm2's error output; null on success.</returns>
     public async Task<string?> TryAsync(string command, params IEnumerable<string> arguments)
     {
         await alone.WaitAsync();
@@ -32,7 +34,7 @@ sealed class Lvm
         }
     }
 
-    /// <summary>One field of <c>lvs</c>, <c>vgs</c> or <c>pvs</c>, a line for each that it reports.</summary>
+    /// <summary>Returns one field from <c>lvs</c>, <c>vgs</c> or <c>pvs</c>, with one value per reported object.</summary>
     public static async Task<string[]> ReportAsync(string command, string field, params string[] arguments) =>
         (await HostTool.RunAsync(Package, command, ["--noheadings", "-o", field, .. arguments])).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 

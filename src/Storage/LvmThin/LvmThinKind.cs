@@ -33,7 +33,7 @@ sealed class LvmThinKind : IStorageKind
     static string? GroupOf(DomainAddress address) =>
         address.Given.StartsWith(ThinPlace.Prefix, StringComparison.Ordinal) ? address.Given[ThinPlace.Prefix.Length..] : null;
 
-    /// <summary>Nobody types it: whoever activates the first volume that is linked to a template starts it.</summary>
+    /// <summary>The hidden command that runs a template's cache process. It is started automatically for linked volumes.</summary>
     static Command Serve()
     {
         var order = new Argument<string>("order") { Description = "a file that specifies the template and its location" };

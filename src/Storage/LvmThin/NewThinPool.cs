@@ -1,20 +1,22 @@
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>How a new pool begins: a tenth of what it may become.</summary>
-/// <param name="MetadataBytes">The same again is kept by lvm2 for a repair.</param>
+/// <summary>The parameters of a new thin pool, which starts at a tenth of its maximum size.</summary>
+/// <param name="MetadataBytes">The metadata size. lvm2 reserves the same amount again for repairs.</param>
 sealed record NewThinPool(string Name, long SizeBytes, long MetadataBytes, long ChunkBytes)
 {
     const int Tenth = 10;
 
     const long LeastChunkBytes = 64 << 10, LeastMetadataBytes = 16 << 20, MostMetadataBytes = 1 << 30;
 
-    /// <summary>What the kernel's largest metadata can name with the least chunks.</summary>
+    /// <summary>
+    /// The largest pool that gets the smallest chunk size. Larger pools need larger chunks to stay within the kernel's metadata limit.
+    /// </summary>
     const long LargestBytes = 8L << 40;
 
-    /// <summary>Of metadata, for each chunk that is in use.</summary>
+    /// <summary>The metadata bytes needed per allocated chunk.</summary>
     const int BytesOfChunk = 64;
 
-    /// <param name="mostBytes">What it may have at last; whole extents.</param>
+    /// <param name="mostBytes">The maximum size of the pool; a multiple of the extent size.</param>
     public static NewThinPool In(VolumeGroup group, long mostBytes)
     {
         var chunk = LeastChunkBytes;
@@ -22,19 +24,19 @@ sealed record NewThinPool(string Name, long SizeBytes, long MetadataBytes, long 
         {
             chunk *= 2;
         }
-        // A quarter of what a full pool needs: it grows, too, but a pool without free metadata is a broken one.
+        // Start with a quarter of a full pool's metadata. It can grow, but a pool that runs out of it needs a repair.
         var metadata = Math.Clamp(MetadataOf(mostBytes, chunk) / 4, LeastMetadataBytes, MostMetadataBytes);
         return new NewThinPool(ThinNames.Free(group.Name, "spm-pool", name => group.Find(name) is not null), Whole(mostBytes / Tenth), Whole(metadata), chunk);
 
         long Whole(long bytes) => Math.Max(1, (bytes + group.ExtentSizeBytes - 1) / group.ExtentSizeBytes) * group.ExtentSizeBytes;
     }
 
-    /// <summary>What the metadata of a full pool take.</summary>
+    /// <summary>The metadata size that a full pool needs.</summary>
     public static long MetadataOf(long sizeBytes, long chunkBytes) => sizeBytes / chunkBytes * BytesOfChunk;
 
     public IEnumerable<string> Arguments(string group, IEnumerable<string> tags) =>
     [
-        // Zeroed: a volume must not show what a deleted one left in the rest of a chunk.
+        // Zero new chunks (-Zy), so that a partly written chunk does not expose a deleted volume's data.
         "--type", "thin-pool", "-Zy", "-L", $"{SizeBytes}b", "--poolmetadatasize", $"{MetadataBytes}b", "-c", $"{ChunkBytes}b", "-n", Name, .. Lvm.Add(tags), group,
     ];
 }

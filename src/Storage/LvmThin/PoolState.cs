@@ -2,22 +2,25 @@ using System.Globalization;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>A thin pool as the kernel has it.</summary>
-/// <param name="ChunkBytes">What a volume gets at a time.</param>
-/// <param name="IsWritable">False: the kernel takes no changes of it any more, or it failed.</param>
+/// <summary>The kernel's status of a thin pool.</summary>
+/// <param name="ChunkBytes">The allocation unit.</param>
+/// <param name="IsWritable">False if the pool's metadata is read-only or the pool has failed.</param>
 /// <param name="FailsWhenFull">A write that finds no space fails at once, instead of waiting.</param>
-/// <param name="NeedsCheck">The kernel does not trust its metadata.</param>
+/// <param name="NeedsCheck">The kernel has flagged the metadata as needing a check.</param>
 sealed record PoolState(long ChunkBytes, long UsedBytes, long SizeBytes, long UsedMetadata, long MetadataBytes, bool IsWritable, bool FailsWhenFull, bool NeedsCheck)
 {
     const long SectorBytes = 512, MetadataBlockBytes = 4096;
 
     public long FreeBytes => SizeBytes - UsedBytes;
 
-    /// <param name="table"><c>254:1 254:2 128 0 0</c>: devices of metadata and data, sectors of a chunk.</param>
-    /// <param name="status">
-    /// <c>4 215/2048 0/26624 - rw discard_passdown queue_if_no_space - 1024</c>: transaction, blocks of metadata, chunks, root that is held, mode, discards, when full, needs_check.
+    /// <param name="table">
+    /// For example, <c>254:1 254:2 128 0 0</c>: the metadata device, the data device, and the chunk size in sectors.
     /// </param>
-    /// <returns>Null: it is no pool's.</returns>
+    /// <param name="status">
+    /// For example, <c>4 215/2048 0/26624 - rw discard_passdown queue_if_no_space - 1024</c>: transaction id, used/total metadata blocks,
+    /// used/total chunks, held metadata root, mode, discard mode, behavior when full, needs_check.
+    /// </param>
+    /// <returns>Null if the text does not describe a thin pool.</returns>
     public static PoolState? Parse(string table, string status)
     {
         if (table.Split(' ') is not [_, _, var chunk, ..] || !long.TryParse(chunk, NumberStyles.None, CultureInfo.InvariantCulture, out var sectors))

@@ -7,23 +7,23 @@ using OvirtSpm.Storage.LvmThin.Linked;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Templates that are used before they are fetched, and the process that serves one of them.</summary>
+/// <summary>Wires up the cache processes that serve unfetched templates.</summary>
 static class TemplateServing
 {
-    /// <summary>Of one domain: what it does not need any more another one may still read.</summary>
+    /// <summary>Each domain has its own servers, so that it never stops one that another domain is using.</summary>
     public static ITemplateServers Servers(Guid domain) => new CacheProcesses(
         Environment.ProcessPath ?? throw new InvalidOperationException("this process has no executable"), $"{CacheProcesses.UsualKept}/{domain}", $"{CacheProcesses.UsualSockets}/{domain}");
 
-    /// <param name="ready">Called when it answers.</param>
+    /// <param name="ready">Called once the socket accepts connections.</param>
     public static Task ServeAsync(string order, Action ready, CancellationToken stop)
     {
         var asked = CacheOrder.Read(order);
-        // Whoever started this process does not listen any more when it answers.
+        // Log to a file, because the parent stops reading this process's output once it is ready.
         var log = new LineLog((_, text) => File.AppendAllText(Path.ChangeExtension(asked.Socket, ".log"), $"{NodeLog.ForPeople(DateTime.UtcNow, text)}\n"));
         var sources = LocalPlace.Ports(Environment.MachineName, CommandPorts.Scratch.Value).Templates;
         return CacheServer.RunAsync(asked, sources, new UnixVolumeServer(), ThisHost.BootClock, log, async () =>
         {
-            // Guests that read from a process that was killed wait for this.
+            // If this process replaces a killed one, guests are waiting for the reconnection.
             await NbdDevices.ReconnectAsync(asked.Socket, $"{asked.Template}", stop);
             ready();
         }, stop);

@@ -4,16 +4,16 @@ using OvirtSpm.Storage.Local.Kernel;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Makes domains of thin volumes on a disk of their own, or beside what is in a group, and takes them away.</summary>
+/// <summary>Creates, adopts, releases and removes LVM thin domains, on a dedicated disk or in an existing volume group.</summary>
 static class ThinDomain
 {
-    /// <summary>On the pool: the group was made for the domain, and goes with it.</summary>
+    /// <summary>A pool tag: the volume group was created for the domain, and is removed with it.</summary>
     const string OwnGroup = "SPM_OWN_GROUP";
 
-    /// <param name="Wipe">Also when something is on the device, but never one that is in use or belongs to a group.</param>
+    /// <param name="Wipe">Overwrite existing data, unless the device is in use or belongs to a volume group.</param>
     public sealed record Options(Guid Uuid, StoreSettings Settings, string Device, bool Wipe);
 
-    /// <summary>The whole disk becomes a group of its own.</summary>
+    /// <summary>Creates a domain in a new volume group that spans the device.</summary>
     public static async Task CreateAsync(string name, Options options)
     {
         if (GroupRules.NameProblem(name) is { } bad)
@@ -42,8 +42,8 @@ static class ThinDomain
         }
     }
 
-    /// <summary>What adopting would do, or why it cannot be done. Nothing is written.</summary>
-    /// <param name="limitBytes">The most that the pool may take; not needed for a domain that was released.</param>
+    /// <summary>Plans and validates an adoption without writing anything.</summary>
+    /// <param name="limitBytes">The maximum size of the pool; not needed for a domain that was released.</param>
     public static async Task<ThinAdoption> PlanAsync(string name, long? limitBytes)
     {
         using var reader = await GroupReader.OpenAsync(name);
@@ -68,10 +68,10 @@ static class ThinDomain
             : new ThinAdoption(group, Guid.NewGuid(), NewThinPool.In(group, limit), limit, IsDone: false);
     }
 
-    /// <returns>What was done.</returns>
+    /// <returns>The plan that was carried out.</returns>
     public static async Task<ThinAdoption> AdoptAsync(string name, long? limitBytes, CancellationToken stop)
     {
-        // Two at once would make two pools.
+        // Without the lock, concurrent adoptions would create two pools.
         using var alone = await StoreLock.TakeAsync(ThinStore.LockOf(name), $"vg:{name}", null, stop);
         var (plan, lvm) = (await PlanAsync(name, limitBytes), new Lvm());
         if (plan.Pool is { } pool)
@@ -85,7 +85,7 @@ static class ThinDomain
         return plan;
     }
 
-    /// <summary>Forgets the domain. Its volumes stay, and adopting the group finds them again.</summary>
+    /// <summary>Removes the domain tag. The volumes remain, and adopting the group finds them again.</summary>
     public static async Task ReleaseAsync(string name, bool yes, Func<Guid, ITemplateServers> templates, CancellationToken stop)
     {
         await using var store = await ThinStore.OpenAsync(name, templates, null, stop);
@@ -105,7 +105,7 @@ static class ThinDomain
     }
 
     /// <summary>Removes the domain with all its volumes, and nothing else.</summary>
-    /// <returns>What stays; null: nothing.</returns>
+    /// <returns>A message about what was kept; null if everything was removed.</returns>
     public static async Task<string?> RemoveAsync(string name, bool yes, Func<Guid, ITemplateServers> templates, CancellationToken stop)
     {
         await using var store = await ThinStore.OpenAsync(name, templates, null, stop);
@@ -118,10 +118,10 @@ static class ThinDomain
         var group = await store.LookAsync();
         await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} was not changed");
         var pool = $"{name}/{group.Pool.Name}";
-        // With the pool everything in it would go.
+        // Keep the pool if it contains foreign volumes, which would be removed with it.
         var inside = await Lvm.ReportAsync("lvs", "lv_name", "-S", $"pool_lv={group.Pool.Name}", name);
         var others = inside.Except(group.All.Select(volume => volume.Name)).ToList();
-        // First: what is left after a crash is no domain any more, and adopting it finds it.
+        // Remove the domain tag first, so that a crash leaves a released domain, which can be adopted again.
         await LeaveAsync(store, name);
         await store.Lvm.RunAsync($"volumes of vg:{name} were not removed", "lvremove", [.. group.All.Select(store.NameOf), .. others.Count == 0 ? (string[])[pool] : []]);
         new KeptVolumes(store.Uuid).ForgetAll();
@@ -143,7 +143,7 @@ static class ThinDomain
                     : ": it existed before the domain")
                 + ".";
         }
-        // The names in the metadata may be other disks' since the host was started again.
+        // Query lvm2, because the device paths in the metadata may refer to other disks after a reboot.
         var devices = await Lvm.ReportAsync("vgs", "pv_name", name);
         await store.Lvm.RunAsync($"cannot remove volume group {name}", "vgremove", name);
         await store.Lvm.RunAsync("cannot remove the labels from its devices", "pvremove", devices);
@@ -166,7 +166,7 @@ static class ThinDomain
         await JoinAsync(lvm, group.Name, domain);
     }
 
-    /// <summary>Last: with this tag the domain is there.</summary>
+    /// <summary>Adds the domain tag to the group. This is the last step, because it makes the domain exist.</summary>
     static Task JoinAsync(Lvm lvm, string name, Guid domain) => lvm.RunAsync($"vg:{name} is not a domain yet",
         "vgchange", "--addtag", ThinTags.Domain + domain, name);
 
@@ -185,7 +185,7 @@ static class ThinDomain
         }
     }
 
-    /// <summary>Volumes of an earlier domain with this uuid, whose disk was lost.</summary>
+    /// <summary>The tags that list the volumes of an earlier domain with this UUID, whose disk was lost.</summary>
     static IEnumerable<string> Lost(Guid domain) => new KeptVolumes(domain).Read().SelectMany(ThinTags.OfKnown);
 
     static async Task PrepareAsync(string device, bool wipe)
@@ -215,6 +215,6 @@ static class ThinDomain
     }
 }
 
-/// <param name="Pool">Null: the pool of a domain that was released is there.</param>
-/// <param name="IsDone">It is a domain already.</param>
+/// <param name="Pool">The pool to create; null if the group already has one.</param>
+/// <param name="IsDone">The group is already a domain.</param>
 sealed record ThinAdoption(VolumeGroup Group, Guid Domain, NewThinPool? Pool, long? LimitBytes, bool IsDone);

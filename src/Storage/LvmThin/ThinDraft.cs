@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>A logical volume that nobody sees yet.</summary>
+/// <summary>A logical volume that is being prepared and is not yet visible as a volume.</summary>
 sealed class ThinDraft : IVolumeDraft
 {
     readonly ThinStore store;
@@ -9,12 +9,12 @@ sealed class ThinDraft : IVolumeDraft
     readonly Action onEnded;
     readonly CancellationTokenSource ended = new();
 
-    /// <summary>What is written into it may need more than the pool has, and a command has no node that looks after it.</summary>
+    /// <summary>Grows the pool while the draft is written, because an offline command has no node that would do so.</summary>
     readonly Task tending;
 
     bool isPublished;
 
-    /// <param name="onEnded">Told when nobody works on it any more.</param>
+    /// <param name="onEnded">Called when the draft is disposed of.</param>
     public ThinDraft(ThinStore store, string name, VolumeNotes notes, Action onEnded)
     {
         (this.store, this.name, this.notes, this.onEnded) = (store, name, notes, onEnded);
@@ -35,12 +35,12 @@ sealed class ThinDraft : IVolumeDraft
         }
         var final = name.StartsWith(ThinNames.Draft, StringComparison.Ordinal) ? ThinNames.Of(group.Group.Name, notes, group.HasName) : name;
         await store.RenameAsync(name, final);
-        // One commit, with which everybody sees it.
+        // This one commit publishes the volume.
         await store.Lvm.RunAsync(what, "lvchange", [.. notes.IsTemplate ? (string[])["-pr"] : [], "--deltag", ThinTags.Unfinished, $"{group.Group.Name}/{final}"]);
         isPublished = true;
         if (before is not null)
         {
-            // From here on only its name is left to be taken over; guests are configured with it.
+            // Remove the replaced volume and take over its name, which guests' configurations refer to.
             await store.Lvm.RunAsync($"the previous state of {LocalDescription.Called(notes)} was not removed",
                 "lvremove", store.NameOf(before));
             await store.RenameAsync(final, before.Name);
@@ -59,11 +59,11 @@ sealed class ThinDraft : IVolumeDraft
     public async ValueTask DisposeAsync()
     {
         await EndTendingAsync();
-        // Whatever else has this name is not ours: somebody may have been faster.
+        // Check the UUID, too, because another program may have created an LV with this name first.
         bool IsThisDraft(ThinVolume volume) => volume.Name == name && !volume.IsFinished && volume.Notes.Uuid == notes.Uuid;
         if (!isPublished && (await store.LookAsync()).All.FirstOrDefault(IsThisDraft) is { } left)
         {
-            // What still has it open ends with whoever filled it; 'domain gc' and the next owner remove it then.
+            // This fails if the draft is still open; 'domain gc' or the next owner then removes it.
             await store.Lvm.TryAsync("lvremove", store.NameOf(left));
         }
         onEnded();

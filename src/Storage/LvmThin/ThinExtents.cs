@@ -5,22 +5,24 @@ using OvirtSpm.Storage.Local.Kernel;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Which blocks a thin volume has, and where in the pool they lie: two volumes with the same one have the same content there.</summary>
+/// <summary>
+/// Reads the block mappings of thin volumes. Two volumes that map an offset to the same pool block have the same data there.
+/// </summary>
 sealed class ThinExtents(ThinStore store, ThinGroup group)
 {
-    /// <summary>The kernel keeps one state of a pool's metadata for readers at a time.</summary>
+    /// <summary>The kernel allows only one metadata snapshot per pool at a time.</summary>
     static readonly SemaphoreSlim alone = new(1);
 
     string Map => LvmDeviceName.Of(group.Group.Name, group.Pool.Name);
 
-    /// <param name="since">Null: a reader has nothing yet.</param>
+    /// <param name="since">The earlier snapshot to compare with; null to report all data.</param>
     public async Task<IReadOnlyList<ChangedRun>> CompareAsync(ThinVolume volume, ThinVolume? since, long sizeBytes)
     {
         var chunk = store.Pool.StateOf(group)?.ChunkBytes ?? throw Refusal.Unavailable($"the pool of {store.Place} is not active.");
         await alone.WaitAsync();
         try
         {
-            // One that was killed here has left it: it holds blocks that nobody uses any more.
+            // First release any metadata snapshot that a killed process has left.
             await HostTool.AskAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
             await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "reserve_metadata_snap");
             try
@@ -40,7 +42,7 @@ sealed class ThinExtents(ThinStore store, ThinGroup group)
 
     async Task<IReadOnlyList<FileExtents.Extent>> ReadAsync(ThinVolume volume, long chunkBytes)
     {
-        // "254:3 7": the pool, and the number that it has for the volume.
+        // The table looks like "254:3 7": the pool device and the volume's thin device id.
         var id = store.Kernel.StatusOf(group.MapOf(volume.Logical)) is var (_, table, _) && table.Split(' ') is [_, var number, ..] ? number
             : throw Refusal.Unavailable($"{store.NameOf(volume)} is not active: run 'lvchange -ay {store.NameOf(volume)}'.");
         return Parse(await HostTool.RunAsync("thin-provisioning-tools", "thin_dump", "-m", "--dev-id", id, $"/dev/mapper/{Map}_tmeta"), chunkBytes);

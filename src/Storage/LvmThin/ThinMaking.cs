@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Makes logical volumes that nobody sees yet.</summary>
+/// <summary>Creates draft logical volumes.</summary>
 sealed class ThinMaking(ThinStore store)
 {
-    /// <summary>Names of what is being made: two volumes of one alias may be, at once.</summary>
+    /// <summary>The LV names of the running creations, so that concurrent ones with the same alias get different names.</summary>
     readonly ConcurrentDictionary<string, Guid> coming = [];
     readonly SemaphoreSlim naming = new(1);
 
@@ -36,7 +36,7 @@ sealed class ThinMaking(ThinStore store)
         }
         if (!origin.IsThin)
         {
-            // What only reads wants one moment of a disk, and gets it as lvm2 always made it; such a snapshot slows its origin down.
+            // A temporary snapshot for an export can be a classic LVM snapshot. Permanent ones are refused, as they slow the origin down.
             return notes is { IsWhole: true, IsTemplate: false } && notes.Uuid != from.Uuid
                 ? await DraftAsync(notes, isHidden: true, async (group, name, tags) =>
                 {
@@ -56,12 +56,12 @@ sealed class ThinMaking(ThinStore store)
         });
     }
 
-    /// <remarks>Not by its name: a preallocated one gets another before it is published.</remarks>
+    /// <remarks>The lookup is by UUID, because a preallocated draft is renamed before it is published.</remarks>
     public bool IsMaking(Guid volume) => coming.Values.Contains(volume);
 
     static string PoolOf(ThinGroup group) => $"{group.Group.Name}/{group.Pool.Name}";
 
-    /// <param name="isHidden">It gets its name when it is whole.</param>
+    /// <param name="isHidden">Use a temporary name until the volume is published.</param>
     async Task<ThinDraft> DraftAsync(VolumeNotes notes, bool isHidden, Func<ThinGroup, string, IEnumerable<string>, Task> make)
     {
         await store.Pool.ReadyAsync($"volume {LocalDescription.Called(notes)} was not created");
@@ -85,7 +85,7 @@ sealed class ThinMaking(ThinStore store)
         await naming.WaitAsync();
         try
         {
-            // Before the look: one that is ready in this moment is either still among these, or seen in the group.
+            // Copy the names before reading the group, so that a draft that is published meanwhile appears in at least one of them.
             var others = coming.Keys.ToHashSet();
             var group = await store.LookAsync();
             var name = isHidden ? ThinNames.Draft + notes.Uuid.ToString("n") : ThinNames.Of(group.Group.Name, notes, candidate => group.HasName(candidate) || others.Contains(candidate));

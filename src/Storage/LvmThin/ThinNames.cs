@@ -2,29 +2,31 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Names of logical volumes that tell people which volume it is. The alias itself stands in a tag, as it was typed.</summary>
+/// <summary>Derives readable LV names from aliases. The exact alias is stored in a tag.</summary>
 static partial class ThinNames
 {
-    /// <summary>Of what is being made and has no name yet.</summary>
+    /// <summary>The prefix of a draft's temporary name.</summary>
     public const string Draft = "spm_new.";
 
-    /// <summary>Longer ones help nobody, and the names of group and volume have to fit one name of the kernel's.</summary>
+    /// <summary>
+    /// The length limit, which keeps names readable. The group and LV names together must also fit in a device-mapper name.
+    /// </summary>
     const int Longest = 60;
 
-    /// <param name="isTaken">Whatever has the name already, whoever made it.</param>
+    /// <param name="isTaken">Whether a name is in use, even by a foreign LV.</param>
     public static string Of(string group, VolumeNotes notes, Func<string, bool> isTaken)
     {
         var name = Clean(notes.Alias ?? notes.Name);
         name = name.Length == 0 ? "v" : name;
         if (name.StartsWith("spm", StringComparison.Ordinal) || GroupRules.NewVolumeNameProblem("g", name) is not null)
         {
-            // lvm2 keeps words for volumes of its own, each with an underscore, and beginnings; we keep one, too.
+            // lvm2 reserves certain prefixes, and substrings that contain an underscore. The prefix "spm" is reserved, too.
             name = "v-" + name.Replace('_', '-');
         }
         return Free(group, name, isTaken);
     }
 
-    /// <summary>The name itself, or with a number behind it.</summary>
+    /// <summary>Returns the name, shortened and numbered as necessary to make it valid and unique.</summary>
     public static string Free(string group, string name, Func<string, bool> isTaken)
     {
         for (var number = 1; ; number++)

@@ -3,17 +3,17 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>The thin pool of a domain: it begins small and grows while it is written, since lvm2 cannot make it smaller again.</summary>
-/// <param name="look">The group as it is now.</param>
+/// <summary>A domain's thin pool. It starts small and grows on demand, because lvm2 cannot shrink a pool.</summary>
+/// <param name="look">Reads the current state of the volume group.</param>
 sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
 {
     /// <summary>Well below the minute after which the kernel fails writes that wait for space.</summary>
     static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Without free metadata the kernel takes no changes of the pool any more, and wants it repaired.</summary>
+    /// <summary>The usage at which the metadata is extended. If it fills up, the pool becomes read-only and needs a repair.</summary>
     const int MetadataPercent = 75;
 
-    /// <summary>The kernel uses no more.</summary>
+    /// <summary>Just below the kernel's limit for the size of a pool's metadata.</summary>
     const long MostMetadataBytes = 15L << 30;
 
     readonly SemaphoreSlim alone = new(1);
@@ -21,15 +21,18 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
     double bytesPerSecond;
     TimeSpan latency;
 
-    /// <summary>Why the last attempt to look after the pool failed.</summary>
+    /// <summary>Why the last maintenance step failed; null if it succeeded.</summary>
     volatile string? failure;
 
-    /// <returns>Null: the pool is not active.</returns>
+    /// <returns>Null if the pool is not active.</returns>
     public PoolState? StateOf(ThinGroup group) => kernel?.StatusOf(group.PoolMap) is var (_, table, status) ? PoolState.Parse(table, status) : null;
 
-    /// <summary>Before anything is made: lvm2 holds its lock while it waits for writes of a guest, and these may wait for space that only lvm2 can give.</summary>
-    /// <param name="what">What is not done otherwise.</param>
-    /// <exception cref="Refusal">The pool must not be written, or is full.</exception>
+    /// <summary>
+    /// Grows the pool if necessary, and checks that it has space. This prevents a deadlock: an lvm2 command holds its lock while it waits
+    /// for guest writes, which may be waiting for an extend that needs the same lock.
+    /// </summary>
+    /// <param name="what">The start of the error message, such as "volume X was not created".</param>
+    /// <exception cref="Refusal">The pool is inactive, read-only or full.</exception>
     public async Task<ThinGroup> ReadyAsync(string what)
     {
         await StepAsync();
@@ -50,7 +53,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
         return group;
     }
 
-    /// <summary>Until it is stopped.</summary>
+    /// <summary>Polls the pool and grows it as needed, until it is stopped.</summary>
     public async Task TendAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -62,14 +65,14 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
             }
             catch (Exception later) when (later is IOException or Refusal)
             {
-                // Another program works on the group, or a device is away: the next look tries again.
+                // Another program may be changing the group, or a device may be missing. The next poll retries.
                 failure = later.Message.TrimEnd('.');
             }
             await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>What somebody should look at.</summary>
+    /// <summary>The pool's conditions that need an operator's attention.</summary>
     public IReadOnlyList<string> Warnings(ThinGroup group, PoolState? state)
     {
         var (name, pool) = (group.Group.Name, $"{group.Group.Name}/{group.Pool.Name}");
@@ -119,9 +122,9 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
                     latency = Stopwatch.GetElapsedTime(began);
                 }
             }
-            // A write waits for as long as there is something to wait for; after that its guest has to know.
+            // While the pool can grow, writes wait for space. Once it cannot, they fail immediately, so that the guest gets an error.
             group = await look();
-            // Read again: the kernel shows a pool that ran full as failing, until it has grown.
+            // Reread the status, because the kernel can report a full pool as error_if_no_space until it has grown.
             state = StateOf(group) ?? state;
             var canGrow = RoomOf(group, state) >= extent;
             if (canGrow == state.FailsWhenFull)
@@ -135,11 +138,11 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
         }
     }
 
-    /// <summary>What data may still get: a pool that took the last extent for them could not keep its metadata from filling up.</summary>
+    /// <summary>The space that the pool's data may still take, leaving room to extend the metadata if it will need that.</summary>
     static long RoomOf(ThinGroup group, PoolState state) =>
         group.FreeBytes - (state.MetadataBytes < NewThinPool.MetadataOf(state.SizeBytes + group.FreeBytes, state.ChunkBytes) ? 2 * state.MetadataBytes : 0);
 
-    /// <summary>Steps that suit the group: each one stops all writes of the pool for a moment.</summary>
+    /// <summary>Scales the growth steps to the group's size, because each extend briefly suspends all writes to the pool.</summary>
     static GrowthPolicy PolicyOf(ThinGroup group)
     {
         var extent = group.Group.ExtentSizeBytes;

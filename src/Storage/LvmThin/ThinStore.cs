@@ -4,10 +4,12 @@ using OvirtSpm.Storage.LvmThin.Linked;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>A domain of LVM thin volumes. Its only record are the group's own metadata, which lvm2 changes and everybody reads.</summary>
+/// <summary>
+/// A domain of LVM thin volumes. Its persistent state is the volume group metadata, which is read directly and changed through lvm2.
+/// </summary>
 /// <remarks>
-/// A volume is seen from the commit on that takes the tag <see cref="ThinTags.Unfinished"/> away. All are mapped by the kernel, as lvm2 does it when a
-/// host starts; attaching only says that somebody uses one.
+/// The commit that removes the tag <see cref="ThinTags.Unfinished"/> makes a volume visible. All but linked volumes are always mapped, as
+/// lvm2 activates them at boot, so attaching one only sets its access mode and records its use.
 /// </remarks>
 class ThinStore : ILocalStore
 {
@@ -46,9 +48,9 @@ class ThinStore : ILocalStore
     internal DeviceMapper Kernel => kernel
         ?? throw Refusal.Unavailable($"{DeviceMapper.Control} cannot be opened: load the dm_mod kernel module, and run this as root.");
 
-    /// <summary>To look at: whoever owns it goes on.</summary>
-    /// <param name="name">Of the volume group.</param>
-    /// <param name="templates">For a domain: the way to templates that are used before they are fetched.</param>
+    /// <summary>Opens the store for reading, without taking the owner's lock.</summary>
+    /// <param name="name">The name of the volume group.</param>
+    /// <param name="templates">Returns a domain's servers for unfetched templates.</param>
     public static async Task<ThinStore> ReadAsync(string name, Func<Guid, ITemplateServers> templates, string? keptIn = null)
     {
         var reader = await GroupReader.OpenAsync(name);
@@ -64,7 +66,7 @@ class ThinStore : ILocalStore
         }
     }
 
-    /// <summary>To change it. What a crash left is tidied up first.</summary>
+    /// <summary>Opens the store as its owner, and cleans up after any crash.</summary>
     /// <param name="node">As for <see cref="StoreLock"/>.</param>
     public static async Task<ThinStore> OpenAsync(string name, Func<Guid, ITemplateServers> templates, string? node, CancellationToken stop, string? keptIn = null)
     {
@@ -88,10 +90,10 @@ class ThinStore : ILocalStore
         }
     }
 
-    /// <summary>Held by whoever changes the domain of a group.</summary>
+    /// <summary>The lock file that the owner of the group's domain holds.</summary>
     public static string LockOf(string name) => $"/run/lock/spm-{name}";
 
-    /// <summary>The group as it is now, whoever changed it.</summary>
+    /// <summary>Reads the current state of the group, including changes by other programs.</summary>
     public async Task<ThinGroup> LookAsync() => last = await DomainOf(reader);
 
     public async Task SetAsync(StoreSettings settings)
@@ -151,7 +153,7 @@ class ThinStore : ILocalStore
         else
         {
             await RetagAsync(group, volume.Name, ThinTags.Of(volume.Notes), ThinTags.Of(notes), what);
-            // Whoever uses it knows it by the path that it has.
+            // Rename the LV only while it is unused, because its users refer to it by path.
             if (volume.Notes.Alias != notes.Alias && uses.Of(notes.Uuid) == VolumeUse.None && UserOf(group, volume) is null)
             {
                 await RenameAsync(volume.Name, ThinNames.Of(reader.Name, notes, name => name != volume.Name && group.HasName(name)));
@@ -185,7 +187,7 @@ class ThinStore : ILocalStore
         var group = await LookAsync();
         var what = $"volume {LocalDescription.Called(volume.Notes)} was not deleted";
         await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All.Where(one => one.Notes.Uuid == volume.Uuid), what);
-        // First: a template that is gone would still be known.
+        // Remove the pool's tags first; otherwise, after a crash, a deleted template would reappear as unfetched.
         await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, volume.Uuid), [], what);
         var names = group.All.Where(one => one.IsFinished && one.Notes.Uuid == volume.Uuid).Select(NameOf).ToList();
         if (names.Count > 0)
@@ -220,7 +222,7 @@ class ThinStore : ILocalStore
         {
             await Lvm.RunAsync($"cannot activate volume {LocalDescription.Called(volume.Notes)}", "lvchange", "-ay", "-K", NameOf(there));
         }
-        // The kernel refuses writes then, whatever opens it.
+        // With --setro, the kernel rejects writes from any program.
         await HostTool.RunAsync("util-linux", "blockdev", readOnly ? "--setro" : "--setrw", PathOf(there.Name));
         uses.Set(volume.Uuid, readOnly ? VolumeUse.Read : VolumeUse.Write);
         return PathOf(there.Name);
@@ -264,10 +266,10 @@ class ThinStore : ILocalStore
     {
         var group = await LookAsync();
         var items = new List<GarbageItem>();
-        // Whoever does not own the domain cannot tell them from what is being made.
+        // Only the owner can tell an abandoned draft from one that is being created.
         foreach (var left in group.All.Where(volume => owner is not null && !volume.IsFinished))
         {
-            // In this order: one that was published since the first look is not being made any more, either.
+            // Reread the group after checking for a running creation, because the draft may have been published meanwhile.
             if (making.IsMaking(left.Notes.Uuid) || !(await LookAsync()).All.Any(now => now.Logical.Uuid == left.Logical.Uuid && !now.IsFinished))
             {
                 continue;
@@ -276,7 +278,7 @@ class ThinStore : ILocalStore
             var complaint = remove ? await Lvm.TryAsync("lvremove", NameOf(left)) : null;
             items.Add(remove ? found with { Outcome = complaint ?? "removed", Collected = complaint is null } : found);
         }
-        // It may be a volume whose tags somebody changed: a person has to look at it.
+        // Only report an LV with a malformed tag: it may be a volume whose tags were edited, so an operator must decide.
         items.AddRange(group.Group.LogicalVolumes.Where(volume => volume.Tags.Any(tag => tag.StartsWith(ThinTags.Volume, StringComparison.Ordinal)) && ThinVolume.Of(volume) is null)
             .Select(volume => new GarbageItem("volume", $"{reader.Name}/{volume.Name}",
                 $"its tag {ThinTags.Volume} does not contain a uuid", null)));
@@ -300,14 +302,14 @@ class ThinStore : ILocalStore
         : Lvm.RunAsync($"cannot rename {reader.Name}/{from}",
         "lvrename", reader.Name, from, to);
 
-    /// <summary>Seen by everybody.</summary>
+    /// <summary>Saves the metadata of a newly published volume in <see cref="KeptVolumes"/>, and returns the volume.</summary>
     internal async Task<StoredVolume> PublishedAsync(VolumeNotes notes)
     {
         kept.Keep(notes);
         return await FindAsync(notes.Uuid) ?? throw Refusal.NotFound($"volume {notes.Name} was deleted meanwhile.");
     }
 
-    /// <summary>As a clause; null: nobody has it open.</summary>
+    /// <summary>What has the volume open, for messages; null if it is unused.</summary>
     internal string? UserOf(ThinGroup group, ThinVolume volume) => kernel is not null && volume.Notes.IsLinked ? linked.UserOf(group, volume) : kernel?.Find(group.MapOf(volume.Logical)) is { OpenCount: > 0 } map ? DeviceUsers.Describe(map.Number) : null;
 
     async Task<ThinVolume> RequireAsync(Guid volume) =>
@@ -326,10 +328,10 @@ class ThinStore : ILocalStore
         };
     }
 
-    /// <param name="status"><c>SECTORS HIGHEST</c></param>
+    /// <param name="status">The thin target's status: the number of mapped sectors, then the highest mapped sector.</param>
     static long MappedBytes(string? status) => long.TryParse(status?.Split(' ')[0], out var sectors) ? sectors * 512 : 0;
 
-    /// <summary>One commit.</summary>
+    /// <summary>Replaces an LV's tags in one commit.</summary>
     async Task RetagAsync(ThinGroup group, string volume, IEnumerable<string> from, IEnumerable<string> to, string what)
     {
         var (before, after) = (from.ToHashSet(), to.ToHashSet());

@@ -3,17 +3,19 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>What is said of a volume, as tags of its logical volume: they change in the same commit, and <c>vgcfgrestore</c> brings them back with it.</summary>
+/// <summary>
+/// Stores a volume's metadata as LV tags, which change in the same commit as the LV, and which <c>vgcfgrestore</c> restores with it.
+/// </summary>
 /// <remarks>
 /// <code>
-/// SPM_THIN_UUID            on the group: it has this domain
+/// SPM_THIN_UUID            on the group: the domain that it contains
 /// SPM_POOL_UUID            on the domain's thin pool
-/// SPM_KNOWN_UUID/TAG       on the pool: a tag of a volume that is only known
-/// SPM_VOLUME_UUID          on a volume of ours
-/// SPM_UNFINISHED           nobody sees it yet
-/// SPM_EDITION=TEXT         of a linked volume: what its template was when it was made
-/// SPM_TURN=2               of two finished ones with one uuid the higher counts
-/// SPM_ALIAS=web&amp;32&amp;7       a value, coded as oVirt does; a long one goes on in SPM_ALIAS.2=
+/// SPM_KNOWN_UUID/TAG       on the pool: a tag of an unfetched template or a lost volume
+/// SPM_VOLUME_UUID          on each of the domain's volumes
+/// SPM_UNFINISHED           the volume is an unpublished draft
+/// SPM_EDITION=TEXT         the template version that a linked volume was created from
+/// SPM_TURN=2               of two published LVs with one UUID, the higher is current
+/// SPM_ALIAS=web&amp;32&amp;7       a value in oVirt's encoding; a long one continues in SPM_ALIAS.2=
 /// </code>
 /// </remarks>
 static class ThinTags
@@ -23,7 +25,7 @@ static class ThinTags
     const string Ours = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN", Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
         Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", Edition = "EDITION";
 
-    /// <summary>lvm2 allows more in some versions, and says so in none.</summary>
+    /// <summary>The maximum length of the value in one tag. Some versions of lvm2 allow more, but that cannot be relied on.</summary>
     const int LongestValue = 900;
 
     public static IReadOnlyList<string> Of(VolumeNotes notes)
@@ -44,8 +46,8 @@ static class ThinTags
         return tags;
     }
 
-    /// <param name="sizeBytes">What it has.</param>
-    /// <returns>Null: it is none of ours.</returns>
+    /// <param name="sizeBytes">The size of the LV.</param>
+    /// <returns>Null if the tags do not describe a volume of the domain.</returns>
     public static VolumeNotes? Parse(IReadOnlyCollection<string> tags, long sizeBytes) => IdOf(tags, Volume) is not { } uuid ? null : new VolumeNotes(uuid, VolumeContent.Disk, sizeBytes)
     {
         Alias = ValueOf(tags, Alias),
@@ -60,7 +62,7 @@ static class ThinTags
         From = ValueOf(tags, From) is { } uri ? new TemplateOrigin(uri, ValueOf(tags, Format) ?? "raw", tags.Contains(AllowDevices)) : null,
     };
 
-    /// <summary>Of a volume that is only known.</summary>
+    /// <summary>The pool tags that describe an unfetched template or a lost volume.</summary>
     public static IReadOnlyList<string> OfKnown(VolumeNotes notes)
     {
         List<string> tags = [.. Of(notes)];
@@ -68,14 +70,14 @@ static class ThinTags
         return [.. tags.Select(tag => $"{Known}{notes.Uuid}/{tag}")];
     }
 
-    /// <param name="tags">Of the pool.</param>
+    /// <param name="tags">The tags of the pool.</param>
     public static IReadOnlyList<VolumeNotes> ParseKnown(IEnumerable<string> tags) =>
     [
         .. tags.Where(tag => tag.StartsWith(Known, StringComparison.Ordinal) && tag.Contains('/')).GroupBy(tag => tag[..tag.IndexOf('/')], tag => tag[(tag.IndexOf('/') + 1)..])
             .Select(its => Parse([.. its], long.TryParse(ValueOf([.. its], Size), out var size) ? size : 0)).OfType<VolumeNotes>(),
     ];
 
-    /// <summary>Those of the pool that say this of a volume.</summary>
+    /// <summary>Selects the pool tags that describe the given volume.</summary>
     public static IEnumerable<string> KnownOf(IEnumerable<string> tags, Guid volume) => tags.Where(tag => tag.StartsWith($"{Known}{volume}/", StringComparison.Ordinal));
 
     public static Guid? IdOf(IEnumerable<string> tags, string prefix) =>
@@ -83,7 +85,7 @@ static class ThinTags
 
     public static string OfTurn(int turn) => $"{Ours}{Turn}={turn}";
 
-    /// <returns>0 for one that never took another one's place.</returns>
+    /// <returns>0 for an LV that has not replaced another.</returns>
     public static int TurnOf(IReadOnlyCollection<string> tags) => int.TryParse(ValueOf(tags, Turn), out var turn) ? turn : 0;
 
     public static void Add(ICollection<string> tags, string key, string? value)
@@ -95,7 +97,7 @@ static class ThinTags
         }
     }
 
-    /// <returns>Null: nothing is said, or it cannot be read.</returns>
+    /// <returns>Null if the value is absent or cannot be decoded.</returns>
     public static string? ValueOf(IReadOnlyCollection<string> tags, string key)
     {
         var coded = "";

@@ -1,11 +1,11 @@
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>What a new owner of a domain does first: it maps what is there, and ends what another one began.</summary>
+/// <summary>A new owner's recovery: activates the volumes, removes drafts and replaced LVs, and makes templates read-only.</summary>
 sealed class ThinTidying(ThinStore store)
 {
     public async Task RunAsync(ThinGroup group)
     {
-        // What fails here is said by the warnings of the domain, which has to open so that they are seen.
+        // Ignore failures: the domain must open so that its warnings can report them.
         if (Unmapped(group) is { Count: > 0 } unmapped)
         {
             await store.Lvm.TryAsync("lvchange", ["-ay", .. unmapped]);

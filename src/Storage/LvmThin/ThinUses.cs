@@ -1,7 +1,9 @@
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Which volumes programs of this host were given. A restart of the host ends that, as it ends the programs.</summary>
-/// <remarks>The kernel has all volumes mapped, as lvm2 does it when a host starts: that alone says nothing of their use.</remarks>
+/// <summary>
+/// Records which volumes are attached. The records are in /run, so they disappear at a reboot, along with the volumes' users.
+/// </summary>
+/// <remarks>The existence of a device does not show that it is in use, because lvm2 activates the volumes at boot.</remarks>
 sealed class ThinUses(Guid domain)
 {
     const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

@@ -2,10 +2,10 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.LvmThin;
 
-/// <summary>Volumes that have all their space from the beginning: linear ones beside the pool, which may get what others left, and so are zeroed.</summary>
+/// <summary>Preallocated volumes: linear LVs outside the pool. They are zeroed, because their extents may contain old data.</summary>
 sealed class WholeVolumes(ThinStore store)
 {
-    /// <summary>The new extents are zeroed as a draft first. Once they are the volume's, a guest may use them, also after a crash.</summary>
+    /// <summary>Zeroes the new extents in a draft before adding them, so that a guest cannot see old data even after a crash.</summary>
     public async Task ExtendAsync(ThinVolume volume, long sizeBytes, string what)
     {
         var (more, free) = (sizeBytes - volume.Logical.SizeBytes, (await store.LookAsync()).FreeBytes);
@@ -19,11 +19,11 @@ sealed class WholeVolumes(ThinStore store)
         {
             zeroed = await Lvm.ReportAsync("lvs", "seg_pe_ranges", draft.Path);
         }
-        // These and no others: lvm2 refuses if somebody has taken one meanwhile.
+        // Request exactly the zeroed extents; lvm2 fails if one was allocated meanwhile.
         await store.Lvm.RunAsync(what, "lvextend", ["-L", $"{sizeBytes}b", store.NameOf(volume), .. zeroed]);
     }
 
-    /// <summary>lvm2 removes the snapshots of such a volume with it.</summary>
+    /// <summary>Fails if a preallocated volume has a foreign snapshot, which lvm2 would remove along with it.</summary>
     public static async Task RefuseOthersSnapshotsAsync(ThinGroup group, IEnumerable<ThinVolume> leaving, string what)
     {
         foreach (var volume in leaving.Where(volume => !volume.IsThin))

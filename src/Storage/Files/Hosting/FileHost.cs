@@ -7,8 +7,8 @@ using OvirtSpm.Node.Hosting;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 
-/// <summary>A pool on files as one host uses it: guests open the files themselves, so none of them waits for this process.</summary>
-/// <param name="imager">Makes and changes images in the files of a term.</param>
+/// <summary>One host's use of a file domain. Guests open the files directly, so their I/O does not depend on this process.</summary>
+/// <param name="imager">Creates the image tool for a term's files.</param>
 sealed class FileHost(
     FileDomain domain, Membership membership, VolumeUses uses, FileActivator activator, GuestService guests, Func<IExtentSpace, IVolumeImager> imager,
     FileTakeover takeover, TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
@@ -38,7 +38,7 @@ sealed class FileHost(
 
     public Task RestoreAsync() => activator.FollowAsync();
 
-    /// <summary>R11: guests keep their files, and the server keeps others from them; this node only stops to look after these guests.</summary>
+    /// <summary>R11: forgets the volumes whose entries were removed. Their guests keep the files open, protected by their locks.</summary>
     public async Task<bool> DropUnmarkedAsync()
     {
         try
@@ -73,7 +73,7 @@ sealed class FileHost(
     public DiskLayer Layer(ActiveFile there, bool readOnly) =>
         new(there.Volume, activator.PathOf(there.File), IsDevice: false, there.File.Info.Slot!.Format == VolumeFormat.Raw, readOnly) { IsFile = true };
 
-    /// <param name="readOnly">How its guest opens it.</param>
+    /// <param name="readOnly">Whether the guest opens the top layer read-only.</param>
     public ActivateVolumeReply Describe(IReadOnlyList<ActiveFile> chain, bool readOnly)
     {
         DiskLayer[] disk = [.. chain.Select((there, depth) => Layer(there, depth > 0 || readOnly))];
@@ -100,7 +100,7 @@ sealed class FileHost(
         return await Reading.AnswerAsync(new GetVolumeRequest(volume.Name), null, CancellationToken.None);
     }
 
-    /// <summary>Of what only a host that has a volume active can do, nothing is left: the files grow by themselves.</summary>
+    /// <summary>Always false: files grow on demand, so no extend needs to run on the host that has the volume active.</summary>
     public Task<bool> IsActiveHereAsync(string reference) => Task.FromResult(false);
 
     public Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes) => throw Refusal.Conflict(

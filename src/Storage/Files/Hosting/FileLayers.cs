@@ -5,7 +5,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 
-/// <summary>Files below a running guest.</summary>
+/// <summary>Gives live operations access to the layers of a disk in a file domain.</summary>
 sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost host) : ILiveVolumes
 {
     public bool IsRestored => true;
@@ -46,7 +46,7 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
         return host.Layer(activator.Find(volume)!, readOnly: false);
     }
 
-    /// <remarks>F2: QEMU's locks let only one of the two write.</remarks>
+    /// <remarks>F2: QEMU's locks keep the migration's source and destination from writing at the same time.</remarks>
     public async Task<ActivateVolumeReply> StandByAsync(string reference) => host.Describe(await activator.ActivateAsync(reference, readOnly: true, exclusive: false), readOnly: false);
 
     public Task TurnAsync(Guid volume, LayerUse use) => activator.TurnAsync(volume, use);

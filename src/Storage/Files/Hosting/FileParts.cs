@@ -9,7 +9,7 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 
-/// <summary>Wires what a node on a directory has: volumes that guests open themselves.</summary>
+/// <summary>Wires a file domain into a node.</summary>
 static class FileParts
 {
     public static KindParts Create(NodeParts node, FileDomain domain)

@@ -4,11 +4,13 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 
-/// <summary>Whether a volume that is a file may be used again by a guest that met an I/O error: does the file system answer?</summary>
-/// <remarks>What the guest sends again is refused by the server if another program has the file by now (F2): nothing else has to be proven.</remarks>
+/// <summary>Checks whether the file system responds, so that a guest paused on an I/O error can be resumed.</summary>
+/// <remarks>
+/// Resuming is safe: if another program has locked the file meanwhile, the server rejects the guest's retried writes (F2).
+/// </remarks>
 sealed class FileProbe(FileDomain domain, Membership membership, FileActivator activator, TimeProvider clock) : IStorageProbe
 {
-    /// <summary>A guest whose requests fail again so soon after the storage was found whole has lost the file itself.</summary>
+    /// <summary>A guest that fails again within this time after a successful probe is assumed to have lost its file lock.</summary>
     static readonly TimeSpan TooSoon = TimeSpan.FromMinutes(1);
 
     readonly ConcurrentDictionary<Guid, long> continued = [];
@@ -21,7 +23,7 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
         }
         try
         {
-            // Whoever asked stops waiting; a server that does not answer keeps the read.
+            // Cancellation only ends the wait; a read from an unresponsive server stays pending.
             await ReadAsync(there).WaitAsync(stop);
         }
         catch (IOException failed)

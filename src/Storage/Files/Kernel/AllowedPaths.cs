@@ -3,14 +3,20 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Files.Kernel;
 
-/// <summary>The directories below which people may name files to this host's SPM, one a line. Whoever asks may be on another machine, and the SPM is root.</summary>
+/// <summary>
+/// The directories from which files may be adopted, listed one per line. The restriction is needed because the SPM runs as root and its
+/// clients may be remote.
+/// </summary>
 internal sealed unsafe class AllowedPaths(string list)
 {
     public const string Usual = "/etc/spm/allowed-paths";
 
-    /// <summary>Gives a regular file below one of them another name. No link on the way is followed, so that nobody leads it elsewhere meanwhile.</summary>
-    /// <returns>0, or the kernel's error.</returns>
-    /// <exception cref="Refusal">It may not be taken.</exception>
+    /// <summary>
+    /// Hard-links a regular file from an allowed directory. Symbolic links below that directory are not followed, so the path cannot be
+    /// redirected after the check.
+    /// </summary>
+    /// <returns>0 on success; otherwise the errno.</returns>
+    /// <exception cref="Refusal">The file may not be adopted.</exception>
     public int Link(string file, string name) => WithAllowed(file, opened =>
         Libc.linkat(Libc.AT_FDCWD, opened, Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError());
 
@@ -61,7 +67,7 @@ internal sealed unsafe class AllowedPaths(string list)
         }
     }
 
-    /// <summary>Part by part instead of with openat2, which systemd blocks for a service with RestrictSUIDSGID.</summary>
+    /// <summary>Opens the path one component at a time, because systemd blocks openat2 for a service with RestrictSUIDSGID.</summary>
     /// <returns>A descriptor that the caller closes.</returns>
     static int OpenBelow(int root, string below, string file)
     {
@@ -86,7 +92,7 @@ internal sealed unsafe class AllowedPaths(string list)
         return at;
     }
 
-    /// <summary>A domain may lie below a directory that is allowed: its files are volumes already.</summary>
+    /// <summary>Finds the domain that contains the file, if any: an allowed directory may have a domain below it.</summary>
     static string? DomainOf(string opened)
     {
         var folder = Path.GetDirectoryName(new FileInfo(opened).LinkTarget);
@@ -104,7 +110,7 @@ internal sealed unsafe class AllowedPaths(string list)
         {
             return [];
         }
-        // Who may write it decides what the SPM takes.
+        // The list controls which files the SPM takes, so only root may be able to write it.
         return status.User == 0 && (status.Mode & 0b000_010_010) == 0
             ? [.. File.ReadLines(list).Select(line => line.Trim()).Where(line => line.StartsWith('/')).Select(line => line.Length > 1 ? line.TrimEnd('/') : line)]
             : throw Refusal.Conflict(

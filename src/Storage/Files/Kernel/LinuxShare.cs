@@ -6,24 +6,26 @@ namespace OvirtSpm.Storage.Files.Kernel;
 
 /// <summary>The directory of a domain on this host: local, or mounted from a server.</summary>
 /// <remarks>
-/// An NFS client remembers what is in a directory for up to a minute, and another host may have changed it. Before each look the server is asked for the
-/// directory's attributes: if these changed, the client forgets what it remembered.
+/// An NFS client caches a directory for up to a minute, and so may miss another host's changes. Each listing and lookup first fetches the
+/// directory's attributes from the server, which invalidates a stale cache.
 /// </remarks>
-/// <param name="path">Of the domain, or of the directory that is to get one.</param>
-/// <param name="allowed">Names the directories that files may be adopted from.</param>
+/// <param name="path">The domain's directory, or its parent for creating or removing a domain.</param>
+/// <param name="allowed">The file that lists the directories from which files may be adopted.</param>
 internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPaths.Usual) : IShare
 {
-    /// <summary>As oVirt has them: its user and its group read and write.</summary>
+    /// <summary>oVirt's file mode: read and write for owner and group.</summary>
     const UnixFileMode FileMode660 = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
     const UnixFileMode FolderMode = FileMode660 | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    /// <summary>A client that removes a file which a program of its host has open keeps it under another name until that one closes it.</summary>
+    /// <summary>
+    /// Removal is retried because an NFS client keeps a deleted file under another name while a local process has it open.
+    /// </summary>
     const int RemovalTries = 100;
 
     readonly ShareThreads threads = new("share");
 
-    /// <summary>From when its host ids may be written, to the end.</summary>
+    /// <summary>The shared <see cref="OvirtLocalLock"/>, held from opening <c>ids</c> for writing until disposal.</summary>
     IDisposable? besideOvirt;
 
     public string Path { get; } = System.IO.Path.GetFullPath(path);
@@ -40,7 +42,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         {
             return
             [
-                // A folder that may not be read is not an empty one.
+                // An unreadable directory must not be mistaken for an empty one.
                 .. new DirectoryInfo(At(folder)).EnumerateFileSystemInfos("*", new EnumerationOptions { AttributesToSkip = 0, IgnoreInaccessible = false })
                     .Select(entry => texts is null ? new ImageEntry(entry.Name, KindOf(entry)) : Read($"{folder}/{entry.Name}", entry.Name, texts)).OfType<ImageEntry>(),
             ];
@@ -57,7 +59,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public Task<ImageEntry?> LookAsync(string path) => threads.RunAsync(() =>
     {
-        // What is remembered of the folder may not name it yet.
+        // Refresh the parent first, because its cached entries may lack the file.
         _ = StatusOf(System.IO.Path.GetDirectoryName(At(path))!);
         return StatusOf(At(path)) is { } status ? Describe(System.IO.Path.GetFileName(path), status) : null;
     });
@@ -102,7 +104,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public Task SetWritableAsync(string path, bool isWritable) => threads.RunAsync(() =>
     {
-        // Through a descriptor: a link that takes the file's place must not lead the change elsewhere.
+        // Use a descriptor, so that replacing the file with a symbolic link cannot redirect the chmod.
         using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
         FileStatus status;
         var descriptor = (int)file.DangerousGetHandle();
@@ -118,7 +120,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
-        // F1: never with what is above it. That may be the folder of an epoch that is over, which must not come back.
+        // F1: never create missing parents, which could recreate the staging directory of a former epoch.
         if (Libc.mkdir(At(path), 0b111_111_101) != 0)
         {
             return Marshal.GetLastPInvokeError() is Errno.EEXIST ? false : throw Failed(Marshal.GetLastPInvokeError(),
@@ -133,7 +135,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         if (StatusOf(At(from)) is { } status && (status.Mode & Libc.S_IFMT) == Libc.S_IFDIR)
         {
-            Flush(At(from)); // all that is in it comes along
+            Flush(At(from)); // make its entries durable before the rename
         }
         if (Libc.rename(At(from), At(to)) != 0)
         {
@@ -204,7 +206,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
                 {
                     throw new IOException($"{At(path)} cannot be removed: {busy.Message}", busy);
                 }
-                // Somebody may put something there at this moment, or still has a file of it open.
+                // Another process may be adding a file, or may still have one open.
                 Thread.Sleep(50);
             }
         }
@@ -250,7 +252,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
         catch (Exception failed) when (failed is UnauthorizedAccessException or (IOException and not FileNotFoundException))
         {
-            // .NET has the kernel's number there.
+            // .NET stores the errno in HResult.
             throw failed.HResult is Errno.ENOSPC or Errno.EDQUOT or Errno.EROFS or Errno.EACCES ? Failed(failed.HResult, what) : new IOException($"{what}: {failed.Message}", failed);
         }
     });
@@ -259,7 +261,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         if (StatusOf(At(path)) is not { } status)
         {
-            return null; // gone since the folder was read
+            return null; // deleted since the directory was listed
         }
         var entry = Describe(name, status);
         if (entry.Kind != EntryKind.File || !name.EndsWith(texts, StringComparison.Ordinal))
@@ -272,7 +274,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
         catch (IOException)
         {
-            // It is there and says nothing: one volume that cannot be used, and not a domain without any.
+            // Return the entry without its text, so that one unreadable file disables one volume instead of the whole domain.
             return entry;
         }
     }
@@ -283,7 +285,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         {
             if (StatusOf(At(path)) is { } status && (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
             {
-                // A link may lead out of the domain, and whoever opens a pipe waits.
+                // A symbolic link may lead out of the domain, and opening a FIFO blocks.
                 throw new IOException($"{At(path)} is not a regular file.");
             }
             using var file = ImageFile.OpenUnlocked(At(path));
@@ -305,7 +307,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
     }
 
-    /// <summary>New files belong to whom the domain belongs, as oVirt's do.</summary>
+    /// <summary>Sets a file's mode and, when running as root, gives it to the owner of the domain's directory, as oVirt expects.</summary>
     void Finish(string path, UnixFileMode mode)
     {
         System.IO.File.SetUnixFileMode(At(path), mode);
@@ -337,7 +339,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         _ => throw Failed(errno, what),
     };
 
-    /// <returns>A refusal where nothing can have happened; otherwise nobody knows.</returns>
+    /// <returns>A refusal if the call certainly had no effect; otherwise an IOException, which means that the outcome is unknown.</returns>
     static Exception Failed(int errno, string what) => errno switch
     {
         Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or enlarge the file system."),
@@ -353,7 +355,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     static EntryKind KindOf(FileSystemInfo entry) =>
         entry.Attributes.HasFlag(FileAttributes.ReparsePoint) ? EntryKind.Other : entry is DirectoryInfo ? EntryKind.Folder : EntryKind.File;
 
-    /// <summary>What was made, moved or removed in a folder is there after a power failure.</summary>
+    /// <summary>Makes the changes to a directory's entries durable.</summary>
     static void Flush(string folder)
     {
         var descriptor = Libc.open(folder, Libc.O_RDONLY | Libc.O_CLOEXEC, 0);

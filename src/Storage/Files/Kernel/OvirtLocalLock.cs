@@ -1,11 +1,16 @@
 namespace OvirtSpm.Storage.Files.Kernel;
 
-/// <summary>oVirt keeps no leases in a domain on a local disk: its SPM holds the file <c>ids</c> with flock, alone. Whoever leads the domain here shares that lock.</summary>
-/// <remarks>Not on a share: there the client turns flock into a lock on all bytes of the file, those of host ids included.</remarks>
+/// <summary>
+/// In a local domain, oVirt's SPM uses an exclusive flock on <c>ids</c> instead of leases. ovirt-spm takes a shared flock on that file, so
+/// the two exclude each other.
+/// </summary>
+/// <remarks>
+/// Not used on network file systems, where flock becomes a lock on the whole file and would conflict with the host id locks.
+/// </remarks>
 static class OvirtLocalLock
 {
-    /// <returns>Null where oVirt has leases.</returns>
-    /// <exception cref="Refusal">oVirt leads the domain.</exception>
+    /// <returns>The lock; null on a network file system, or if the file does not exist.</returns>
+    /// <exception cref="Refusal">oVirt's SPM holds the lock.</exception>
     public static IDisposable? Share(string domain)
     {
         var ids = Path.Combine(domain, DomainFiles.Ids);
@@ -15,7 +20,7 @@ static class OvirtLocalLock
         }
         try
         {
-            // .NET takes a shared flock for this, an exclusive one for None.
+            // .NET takes a shared flock for FileShare.Read, and an exclusive one for FileShare.None.
             return new FileStream(ids, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0);
         }
         catch (IOException held) when (held is not (FileNotFoundException or DirectoryNotFoundException))
@@ -25,14 +30,16 @@ static class OvirtLocalLock
         }
     }
 
-    /// <summary>After a domain was given back: removes the folder of ours, which is empty, and empties the files that were.</summary>
-    /// <param name="empty">Below the domain's directory.</param>
+    /// <summary>
+    /// Completes a release: removes the empty <c>spm.d</c>, and truncates the lease files that were empty before the adoption.
+    /// </summary>
+    /// <param name="empty">The files to truncate, relative to the domain's directory.</param>
     public static void Restore(string domain, IReadOnlyList<string> empty)
     {
         try
         {
             Directory.Delete(Path.Combine(domain, DomainFiles.Workshops));
-            // Nobody leads the domain while this is held. Where oVirt has leases the file is not empty, and stays.
+            // The exclusive flock keeps any SPM out meanwhile. Files in which oVirt keeps leases are not in the list.
             using var alone = new FileStream(Path.Combine(domain, DomainFiles.Ids), FileMode.Open, FileAccess.ReadWrite, FileShare.None);
             foreach (var file in empty.Where(file => file != DomainFiles.Ids))
             {
@@ -46,7 +53,7 @@ static class OvirtLocalLock
         }
         catch (IOException)
         {
-            // Somebody adopts or leads the domain by now: it is theirs as it is.
+            // Another process is adopting or using the domain, so leave it as it is.
         }
     }
 }

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Storage.Files.Kernel;
 
-/// <summary>Threads for calls that wait for a file server. One that does not answer keeps these, and no thread of the pool.</summary>
+/// <summary>Dedicated threads for blocking file system calls, so that an unresponsive server cannot exhaust the .NET thread pool.</summary>
 internal sealed class ShareThreads(string name) : IDisposable
 {
-    /// <summary>Of a directory of many files a server answers so many questions at once.</summary>
+    /// <summary>The maximum number of concurrent calls to the server.</summary>
     const int Most = 16;
 
     readonly Lock gate = new();
@@ -38,7 +38,7 @@ internal sealed class ShareThreads(string name) : IDisposable
         return done.Task;
     }
 
-    /// <summary>What was accepted is done.</summary>
+    /// <summary>Calls that are already queued still run.</summary>
     public void Dispose()
     {
         lock (gate)

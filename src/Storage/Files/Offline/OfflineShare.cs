@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>Answers requests straight in the directory of a domain on files, as its SPM for as long as that takes where they change something.</summary>
+/// <summary>Handles requests on a file domain without a node. For each change, the command temporarily becomes the SPM.</summary>
 sealed class OfflineShare(Func<IShare> open, OfflinePorts ports, bool wait) : IStoragePool, IFileTransfer
 {
     readonly ShareReader reader = new(open());

@@ -1,21 +1,24 @@
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>Makes a domain on files that oVirt wrote one that we may lead: files of ours beside its own, under the SPM lease.</summary>
+/// <summary>Adopts an oVirt file domain by adding the ovirt-spm files to it, under the SPM lease.</summary>
 /// <remarks>
-/// They are made in the folder of this epoch; the rename that gives the settings their name is the step (F1). A crash before it leaves a domain
-/// that is oVirt's to use, one after it an adopted one; asking again completes it.
+/// The files are created in this epoch's staging directory, and the rename of the settings file is the commit point (F1). After an earlier
+/// crash, oVirt can still use the domain, and the command can be repeated.
 /// </remarks>
 static class OfflineShareAdoption
 {
-    /// <summary>In the settings: which files of leases were empty, because oVirt keeps none in a local domain. Giving it back makes them so again.</summary>
+    /// <summary>
+    /// The setting that lists the lease files that were empty before the adoption, as they are in a local oVirt domain. A release truncates
+    /// them again.
+    /// </summary>
     const string EmptyKey = "OVIRT_EMPTY=";
 
     const string What = "cannot adopt the domain";
 
-    /// <summary>What would be added.</summary>
+    /// <summary>The paths that an adoption adds.</summary>
     public static IReadOnlyList<string> Added { get; } = [DomainFiles.Spm, DomainFiles.Settings, DomainFiles.Workshops + "/"];
 
-    /// <exception cref="Refusal">It cannot be adopted as it is.</exception>
+    /// <exception cref="Refusal">The domain cannot be adopted in its current state.</exception>
     public static void Check(FileStorage storage, AdoptionOptions options)
     {
         var (description, what) = (storage.Description, $"{storage.Share.Path}: cannot adopt domain {storage.Uuid}");
@@ -36,7 +39,7 @@ static class OfflineShareAdoption
         ? [$"it is attached to oVirt data center {pool}: put it into maintenance and detach it there. While an oVirt host uses it, "
             + "no ovirt-spm host becomes SPM (R23)."] : [];
 
-    /// <exception cref="Refusal">Somebody uses the domain, or it cannot be adopted as it is.</exception>
+    /// <exception cref="Refusal">The domain is in use, or cannot be adopted in its current state.</exception>
     public static async Task<PoolSettings> RunAsync(IShare share, OfflinePorts ports, AdoptionOptions options, CancellationToken stop)
     {
         var storage = await FileStorage.OpenAsync(share);
@@ -63,14 +66,14 @@ static class OfflineShareAdoption
     public static IReadOnlyList<string> EmptyBefore(PoolSettings settings) =>
         settings.Others.FirstOrDefault(line => line.StartsWith(EmptyKey, StringComparison.Ordinal))?[EmptyKey.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
-    /// <summary>Under the SPM lease.</summary>
+    /// <summary>Adds the files. The caller holds the SPM lease.</summary>
     static async Task<PoolSettings> AsSpmAsync(IShare share, IChoice choice, AdoptionOptions options, IReadOnlyList<string> empty, PoolFence fence)
     {
         using var entry = fence.Enter();
         var storage = await FileStorage.OpenAsync(share);
         if (storage.Settings is { } already)
         {
-            return already; // by somebody who had the lease before
+            return already; // a previous owner of the lease has adopted it
         }
         var workshop = new OfflineWorkshop(share, fence, What);
         await workshop.OpenAsync();

@@ -1,18 +1,18 @@
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>Gives a domain on files back to oVirt: our files go, everything else stays as it is.</summary>
+/// <summary>Returns a file domain to oVirt by removing the ovirt-spm files.</summary>
 /// <remarks>
-/// First as any SPM, so that what a former one left open comes to its end. Then, with nothing open and nobody in the domain, the settings go by one
-/// rename: from there on it is oVirt's. What a crash behind that leaves, the same command removes.
+/// A normal SPM term first recovers any open operations. Once none is open and the domain is unused, one rename removes the settings file,
+/// which commits the release. Repeating the command cleans up after a crash past that point.
 /// </remarks>
-/// <param name="open">The domain's directory, opened anew: each part holds its own locks and gives them back.</param>
-/// <param name="last">When nothing of the domain is open any more: removes the empty folder of ours, and empties the files that were empty.</param>
+/// <param name="open">Opens the domain's directory. Each phase opens its own instance, and releases its locks by closing it.</param>
+/// <param name="last">Called after all files are closed, to remove <c>spm.d</c> and truncate the given lease files.</param>
 sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>> last, OfflinePorts ports)
 {
     const string What = "cannot release the domain";
 
-    /// <returns>False: nothing of ours was there.</returns>
-    /// <exception cref="Refusal">Somebody uses the domain, or an operation stays open.</exception>
+    /// <returns>False if the domain had no ovirt-spm files.</returns>
+    /// <exception cref="Refusal">The domain is in use, or an operation remains open.</exception>
     public async Task<bool> RunAsync(bool wait, CancellationToken stop)
     {
         ulong epoch;
@@ -42,7 +42,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         return true;
     }
 
-    /// <summary>The domain is adopted, or a command was interrupted that adopted or released it.</summary>
+    /// <summary>Whether the domain is adopted, or has files from an interrupted adoption or release.</summary>
     public static async Task<bool> HasOursAsync(IShare share)
     {
         foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Workshops])
@@ -63,7 +63,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         }
         await using (await OfflineShare.LeadAsync(open(), ports, wait, stop))
         {
-            // It has brought to its end what was open.
+            // The takeover itself recovers the open operations.
         }
         using var domain = await FileDomain.OpenAsync(open());
         var use = new ShareUse(domain.Storage, domain, ports.BootClock);
@@ -86,7 +86,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         }, stop);
     }
 
-    /// <summary>What an adoption or a release left that was interrupted. Its domain is oVirt's, and may be in use there.</summary>
+    /// <summary>Removes the files of an interrupted adoption or release. The domain belongs to oVirt, which may be using it.</summary>
     async Task<ulong> TidyAsync(FileStorage storage, bool wait, CancellationToken stop)
     {
         var options = new AdoptionOptions(Wait: wait);
@@ -107,7 +107,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         using var entry = fence.Enter();
         var workshop = new OfflineWorkshop(share, fence, What);
         await workshop.OpenAsync();
-        // The settings first: without them no node opens the domain.
+        // Remove the settings first, because no node opens a domain without them.
         foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Uses, DomainFiles.Reserve])
         {
             if (await share.LookAsync(file) is not null)

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>Removes a domain on files. Refused while a host or a program uses it.</summary>
+/// <summary>Removes a file domain, unless a host or a program is using it.</summary>
 /// <remarks>
-/// The settings go first, into the folder of this epoch (F1): a command that was frozen before that finds this folder gone and ends, and behind it no
-/// node opens the domain any more. Then one rename takes the whole domain away, and what has another name by then is deleted.
+/// The settings file is first moved into this epoch's staging directory (F1). That fails for a command that has stalled and been
+/// superseded, and afterwards no node can open the domain. The domain's directory is then renamed and deleted.
 /// </remarks>
-/// <param name="open">The domain's directory.</param>
-/// <param name="parent">The directory that has it.</param>
+/// <param name="open">Opens the domain's directory.</param>
+/// <param name="parent">The directory that contains the domain.</param>
 sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts ports)
 {
     const string What = "cannot remove the domain";
 
-    /// <param name="folder">The domain's name in the directory above it.</param>
+    /// <param name="folder">The name of the domain's directory in its parent.</param>
     public async Task RunAsync(string folder, bool yes, bool wait, CancellationToken stop)
     {
         var domain = await FileDomain.OpenAsync(open());
@@ -31,8 +31,8 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
         await parent.RemoveAsync(gone);
     }
 
-    /// <summary>What a removal that was interrupted left of a domain that is gone.</summary>
-    /// <returns>False: nothing.</returns>
+    /// <summary>Deletes the renamed directory that an interrupted removal has left.</summary>
+    /// <returns>False if there was nothing to delete.</returns>
     public static async Task<bool> FinishAsync(IShare parent, string folder)
     {
         if (!Guid.TryParseExact(folder, "D", out var domain) || await parent.LookAsync(folder) is not null || await parent.LookAsync(GoneName(domain)) is null)
@@ -49,7 +49,7 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
     {
         var use = new ShareUse(domain.Storage, domain, ports.BootClock);
         await use.RefuseWhenUsedAsync(What, wait, stop);
-        await parent.RemoveAsync(gone); // of a removal that was interrupted
+        await parent.RemoveAsync(gone); // left by an interrupted removal
         await using var spm = await OfflineSpm.JoinAsync(domain, ports, stop);
         await spm.LeadAsync<bool>(wait, async fence =>
         {
@@ -65,7 +65,7 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
             }
             catch (Exception failed) when (failed is IOException or Refusal)
             {
-                // Where a file system is mounted on the domain's own directory, that cannot be renamed.
+                // Restore the settings. The rename fails, for example, if the domain's directory is a mount point.
                 await workshop.MoveAsync(workshop.At(PoolSettings.FileName), DomainFiles.Settings);
                 throw;
             }

@@ -1,14 +1,19 @@
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>F1 for what is no change of a volume: files of ours come and go by renames into and out of the folder of this epoch, which the next SPM removes.</summary>
-/// <param name="what">What is not done when it fails, e.g. "the domain is not adopted".</param>
+/// <summary>
+/// Applies F1 to adopting, releasing and removing a domain: files are renamed into or out of this epoch's staging directory, which the next
+/// SPM removes.
+/// </summary>
+/// <param name="what">The start of error messages, such as "cannot adopt the domain".</param>
 sealed class OfflineWorkshop(IShare share, PoolFence fence, string what)
 {
     readonly string folder = DomainFiles.Workshop(fence.Epoch);
 
     public string At(string name) => $"{folder}/{name}";
 
-    /// <summary>Only what lower epochs left goes: one that is frozen here must not take a later SPM's away.</summary>
+    /// <summary>
+    /// Creates the staging directory and removes those of lower epochs only, so that a stalled command cannot remove a later SPM's.
+    /// </summary>
     public async Task OpenAsync()
     {
         await share.MakeFolderAsync(DomainFiles.Workshops);
@@ -19,7 +24,7 @@ sealed class OfflineWorkshop(IShare share, PoolFence fence, string what)
         }
     }
 
-    /// <exception cref="Refusal">It did not happen.</exception>
+    /// <exception cref="Refusal">The file was not renamed.</exception>
     public async Task MoveAsync(string from, string to)
     {
         if (!fence.MayWrite() || await share.MoveAsync(from, to) != MoveOutcome.Done)
@@ -28,7 +33,7 @@ sealed class OfflineWorkshop(IShare share, PoolFence fence, string what)
         }
     }
 
-    /// <summary>R1: the deadline is read after the last step.</summary>
+    /// <summary>R1: checks the deadline after the last step.</summary>
     public void Confirm()
     {
         if (!fence.MayWrite())

@@ -4,7 +4,9 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>Those of a domain on files. oVirt keeps none in a local one: its SPM holds the file <c>ids</c> with flock there, and whoever opens it here is refused.</summary>
+/// <summary>
+/// The leases of an oVirt file domain. In a local domain, oVirt's SPM holds a flock on <c>ids</c> instead, which makes opening them fail.
+/// </summary>
 sealed class ShareLeases : IOvirtLeases, IDisposable
 {
     readonly IControlDevice ids, leases, named;
@@ -31,7 +33,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
 
     public long SpmLeaseOffset => DomainLimits.SpmLeaseSlot * DomainLimits.AlignmentBytes;
 
-    /// <summary>Who holds a host id, without writing anything.</summary>
+    /// <summary>Lists the holders of host ids, without writing anything.</summary>
     public static async Task<IReadOnlyList<HostHolder>> HeldAsync(FileStorage storage)
     {
         if (await storage.Share.LookAsync(DomainFiles.Ids) is not { } there || there.SizeBytes < GeometryOf(storage).AlignBytes)
@@ -43,8 +45,8 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         return await IsFreshAsync(area, 0) ? [] : await HostWatch.HeldAsync(new OnlyIds(storage.Share.Path, area));
     }
 
-    /// <summary>Makes the files as large as a pool needs them, and the leases that are missing. What is there stays.</summary>
-    /// <exception cref="Refusal">Somebody else does the same, or oVirt's SPM leads a local domain.</exception>
+    /// <summary>Grows the lease files to the required sizes and initializes missing leases. Existing leases are kept.</summary>
+    /// <exception cref="Refusal">Another process is initializing the leases, or oVirt is SPM of this local domain.</exception>
     public static async Task<ShareLeases> PrepareAsync(FileStorage storage, LeaseTiming timing, TimeProvider clock, string what)
     {
         var (share, geometry) = (storage.Share, GeometryOf(storage));
@@ -85,7 +87,9 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
 
     static LeaseGeometry GeometryOf(FileStorage storage) => LeaseGeometry.For(storage.Description.BlockSize, (int)DomainLimits.AlignmentBytes);
 
-    /// <summary>Nobody can have joined a lockspace that is not there. The lock covers every host id's: two that find it missing do not both make one.</summary>
+    /// <summary>
+    /// Initializes missing leases, which no host can be holding. A lock on all host id sectors keeps two processes from doing so at once.
+    /// </summary>
     async Task FormatAsync(TimeProvider clock, string what)
     {
         if (!await IsFreshAsync(Ids, 0) && !await IsFreshAsync(Leases, SpmLeaseOffset))
@@ -111,7 +115,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
             }
             if (await IsFreshAsync(Ids, 0))
             {
-                // Last: whoever can join finds the rest.
+                // Initialize the lockspace last, so that any host that can join finds the other leases.
                 await LockspaceFormat.InitialiseAsync(Ids, Geometry, Lockspace, id => id is >= OfflineHostIds.First and <= OfflineHostIds.Last ? 1 : (int)Timing.IoTimeout.TotalSeconds);
             }
         }
@@ -121,7 +125,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         }
     }
 
-    /// <summary>Without a magic number nothing was ever made there, or its making did not end.</summary>
+    /// <summary>Whether the area lacks a magic number, which means that it was never completely initialized.</summary>
     static async Task<bool> IsFreshAsync(ILeaseArea area, long offset)
     {
         var sector = new byte[area.SectorSize];

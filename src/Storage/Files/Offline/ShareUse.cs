@@ -1,12 +1,12 @@
 namespace OvirtSpm.Storage.Files.Offline;
 
-/// <summary>Refuses what would pull a domain on files from under those who use it: hosts by their ids, programs by their locks (F2).</summary>
+/// <summary>Checks that a file domain is unused: no host holds a host id, and no program has locked a volume (F2).</summary>
 sealed class ShareUse(FileStorage storage, IHostIds ids, TimeProvider bootClock)
 {
     readonly HostUse hosts = new(ids, storage.Uuid, bootClock);
 
     /// <inheritdoc cref="HostUse.RefuseWhenUsedAsync"/>
-    /// <exception cref="Refusal">Somebody holds a host id, or has a volume open.</exception>
+    /// <exception cref="Refusal">A host id is held, or a volume is open.</exception>
     public async Task RefuseWhenUsedAsync(string what, bool wait, CancellationToken stop)
     {
         await hosts.RefuseWhenUsedAsync(what, wait, stop);
@@ -14,14 +14,14 @@ sealed class ShareUse(FileStorage storage, IHostIds ids, TimeProvider bootClock)
     }
 
     /// <inheritdoc cref="HostUse.RefuseNewcomersAsync"/>
-    /// <exception cref="Refusal">Somebody came meanwhile, or has a volume open.</exception>
+    /// <exception cref="Refusal">A host has joined meanwhile, or a volume is open.</exception>
     public async Task RefuseNewcomersAsync(string what, int own)
     {
         await hosts.RefuseNewcomersAsync(what, own);
         await RefuseOpenAsync(what);
     }
 
-    /// <summary>A guest outlives its host's node: it holds its files itself.</summary>
+    /// <summary>Checks the file locks, because a guest keeps running after its host's node has stopped.</summary>
     async Task RefuseOpenAsync(string what)
     {
         foreach (var volume in FileCatalogue.Read(storage.Uuid, await storage.FoldersAsync()).Where(volume => !volume.Info.Has(VolumeProblemKind.NoFile)))

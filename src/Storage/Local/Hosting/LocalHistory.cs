@@ -2,7 +2,7 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 
-/// <summary>What happened on this host since its node was started. Nobody else has a part in it, so it is not kept longer.</summary>
+/// <summary>The event log of a local domain. No other host needs it, so it is kept only in memory.</summary>
 sealed class LocalHistory(string host, TimeProvider clock) : IPoolHistory
 {
     const int Kept = 10_000;

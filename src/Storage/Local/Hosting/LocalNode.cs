@@ -9,10 +9,10 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 
-/// <summary>A node of a domain on this host's own disks. It owns the domain for as long as it runs, and guests and containers go on without it.</summary>
+/// <summary>The node of a local domain. It owns the domain while it runs; guests and containers keep running without it.</summary>
 sealed class LocalNode : INodeService
 {
-    /// <summary>Seconds: nothing has to be renewed, and programs wait for a margin.</summary>
+    /// <summary>The reported lease margin, in seconds. There is no lease, but clients require a positive margin.</summary>
     const double Endless = 1e9;
 
     static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
@@ -54,10 +54,10 @@ sealed class LocalNode : INodeService
 
     public IPoolHistory History => history;
 
-    /// <summary>What was seen last of the domain's space.</summary>
+    /// <summary>The result of the last poll of the domain's space.</summary>
     public Look Seen => last;
 
-    /// <summary>What the node does beside answering.</summary>
+    /// <summary>Runs the node's background work until it stops.</summary>
     public async Task RunAsync(Action ready, CancellationToken stop)
     {
         await LookAsync();

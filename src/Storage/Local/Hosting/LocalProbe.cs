@@ -3,8 +3,8 @@ using OvirtSpm.Monitor.Watermark;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 
-/// <summary>Whether a volume of this host's own disks may be used again by a guest that met an I/O error: can it be read?</summary>
-/// <param name="pathOf">Of a volume that is active; null of another one.</param>
+/// <summary>Checks whether a local volume is readable, so that a guest paused on an I/O error can be resumed.</summary>
+/// <param name="pathOf">Returns the path of an active volume, and null for any other.</param>
 sealed class LocalProbe(IDiskFiles files, Func<VolumeKey, string?> pathOf) : IStorageProbe
 {
     public async ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop)

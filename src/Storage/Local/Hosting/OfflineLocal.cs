@@ -3,9 +3,9 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 
-/// <summary>Answers requests straight in a domain on this host's own disks. What changes something owns it for as long as that takes.</summary>
-/// <param name="read">Opens it to look, whoever owns it.</param>
-/// <param name="own">Opens it to change it; waits for other commands.</param>
+/// <summary>Handles requests on a local domain without a node. For each change, the command temporarily owns the store.</summary>
+/// <param name="read">Opens the store read-only, whichever process owns it.</param>
+/// <param name="own">Opens the store as its owner, waiting for other commands to finish.</param>
 sealed class OfflineLocal(Func<Task<ILocalStore>> read, Func<CancellationToken, Task<ILocalStore>> own, LocalPorts ports, IHooks? hooks = null) : IStoragePool, IFileTransfer
 {
     readonly PoolHooks hooks = new(hooks, async volume =>

@@ -2,7 +2,7 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Storage.Local.Hosting;
 
-/// <summary>The host of a domain that nobody else has: there is no role to give away, and no other host to speak of.</summary>
+/// <summary>The host service of a local domain, which has no other hosts and no SPM role to hand over.</summary>
 sealed class OnlyHost(string name) : IHostService
 {
     public Task<HandOverNoticeReply> HearAsync(HandOverNotice notice) => throw Alone;

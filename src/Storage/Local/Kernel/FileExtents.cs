@@ -4,7 +4,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>Where the file system has the bytes of a file.</summary>
+/// <summary>Reads a file's physical extents with FIEMAP.</summary>
 /// <remarks>
 /// Source: linux/fiemap.h.
 /// <code>
@@ -59,8 +59,10 @@ static unsafe class FileExtents
         }
     }
 
-    /// <summary>What somebody has to read who has <paramref name="before"/> already.</summary>
-    /// <param name="before">Extents of a former state that still exists: what has the same place on the device was not written since.</param>
+    /// <summary>Classifies the ranges of a file as zeros, data, or unchanged since <paramref name="before"/>.</summary>
+    /// <param name="before">
+    /// The extents of an earlier snapshot, which must still exist. A range at the same device offset has not been written since.
+    /// </param>
     public static IReadOnlyList<ChangedRun> Compare(IReadOnlyList<Extent> now, IReadOnlyList<Extent>? before, long sizeBytes)
     {
         var edges = now.Concat(before ?? []).SelectMany(extent => (long[])[extent.Start, extent.End]).Append(0).Append(sizeBytes).Where(edge => edge <= sizeBytes).Distinct().Order().ToList();
@@ -88,9 +90,9 @@ static unsafe class FileExtents
         return isZero && wasZero || (!isZero && !wasZero && here!.Value.DeviceAt(at) is { } place && place == there!.Value.DeviceAt(at));
     }
 
-    /// <param name="Device">Null: not known, or not as it is in the file.</param>
-    /// <param name="IsUnwritten">It has its space and reads as zeros.</param>
-    /// <param name="IsShared">Others have it, too.</param>
+    /// <param name="Device">The offset on the device; null if it is unknown or the data is encoded, as by compression.</param>
+    /// <param name="IsUnwritten">The extent is allocated but reads as zeros.</param>
+    /// <param name="IsShared">The extent is shared with another file or snapshot.</param>
     public readonly record struct Extent(long Start, long Length, long? Device, bool IsUnwritten, bool IsShared)
     {
         public long End => Start + Length;
@@ -98,7 +100,7 @@ static unsafe class FileExtents
         public long? DeviceAt(long offset) => Device + offset - Start;
     }
 
-    /// <summary>Asked in rising order.</summary>
+    /// <summary>Looks up extents by offset. Offsets must be queried in ascending order.</summary>
     sealed class Cursor(IReadOnlyList<Extent> extents)
     {
         int next;

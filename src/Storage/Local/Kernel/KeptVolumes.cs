@@ -1,18 +1,21 @@
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>What a domain on a local disk has, written down on another disk: when its own is lost, volumes that came from templates can be made anew.</summary>
-/// <param name="folder">Null: <c>SPM_KEPT</c>, or the usual one.</param>
+/// <summary>
+/// A copy of a local domain's volume list on another disk, so that volumes can be recreated from their templates if the domain's disk is
+/// lost.
+/// </summary>
+/// <param name="folder">Null for <c>SPM_KEPT</c>, or the default directory if that is not set.</param>
 sealed class KeptVolumes(Guid domain, string? folder = null)
 {
     const string Usual = "/var/lib/spm/kept";
 
     string Folder => $"{folder ?? Environment.GetEnvironmentVariable("SPM_KEPT") ?? Usual}/{domain}";
 
-    /// <summary>Advice for a bad day: where it cannot be written, all else goes on.</summary>
+    /// <summary>Saves a volume's metadata. Errors are ignored, because the copy is needed only for disaster recovery.</summary>
     public void Keep(VolumeNotes notes) => Try(() =>
     {
         Directory.CreateDirectory(Folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        // Not flushed: it must not make every new volume wait for a second disk.
+        // The file is not flushed, so that creating a volume does not wait for a second disk.
         var (draft, place) = ($"{Folder}/{notes.Uuid}.part", $"{Folder}/{notes.Uuid}.json");
         File.WriteAllBytes(draft, NotesText.Bytes(notes));
         File.SetUnixFileMode(draft, UnixFileMode.UserRead | UnixFileMode.UserWrite);
@@ -39,7 +42,7 @@ sealed class KeptVolumes(Guid domain, string? folder = null)
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
-            // A read-only root, or no rights there.
+            // For example, the root file system is read-only, or permission is denied.
         }
     }
 }

@@ -2,10 +2,10 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>Disks of this host's own stores, past the page cache.</summary>
+/// <summary>Opens the files and devices of local stores for direct I/O.</summary>
 sealed class LocalFiles : IDiskFiles
 {
-    /// <summary>The largest that a file system or a device wants.</summary>
+    /// <summary>The largest alignment that a file system or device requires.</summary>
     const int SectorSize = 4096;
 
     public IOpenFile Open(string path, bool readOnly, long sizeBytes) =>

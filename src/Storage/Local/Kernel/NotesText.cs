@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>Notes as JSON files that people can read, too.</summary>
+/// <summary>Stores volume and domain metadata as human-readable JSON files.</summary>
 static class NotesText
 {
     const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -17,10 +17,10 @@ static class NotesText
 
     public static byte[] Bytes<T>(T notes) => JsonSerializer.SerializeToUtf8Bytes(notes, options);
 
-    /// <summary>Its owner alone reads it: an address may have a password.</summary>
+    /// <summary>Writes a file that only its owner can read, because a template's URL may contain a password.</summary>
     public static void Write<T>(string path, T notes) => FileReplacement.Write(path, Bytes(notes), OwnersOnly, replace: true);
 
-    /// <exception cref="IOException">It is not there, or cannot be believed.</exception>
+    /// <exception cref="IOException">The file is missing or invalid.</exception>
     public static T Read<T>(string path)
     {
         try
@@ -33,7 +33,7 @@ static class NotesText
         }
     }
 
-    /// <summary>The volumes whose notes lie in a folder; what cannot be read is left out.</summary>
+    /// <summary>Reads the volume metadata files in a directory, skipping unreadable ones.</summary>
     public static IEnumerable<VolumeNotes> ReadAll(string folder)
     {
         if (!Directory.Exists(folder))

@@ -3,7 +3,7 @@ using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>wipefs and mkfs take the LUN of a shared domain for empty once its label is gone.</summary>
+/// <summary>Detects the remains of a shared domain on a LUN without a label, which wipefs and mkfs consider empty.</summary>
 static class SharedDomainRemains
 {
     public static async Task RefuseAsync(string device)

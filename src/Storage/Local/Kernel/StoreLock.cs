@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>Makes this process the one that changes a store on this host's own disks.</summary>
+/// <summary>The lock that makes one process the owner of a local store.</summary>
 sealed class StoreLock : IDisposable
 {
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(20);
@@ -10,10 +10,12 @@ sealed class StoreLock : IDisposable
 
     StoreLock(FileStream held, string owner) => (this.held, this.owner) = (held, owner);
 
-    /// <param name="path">Of the lock; beside it stands who has it.</param>
-    /// <param name="place">The domain, for people.</param>
-    /// <param name="node">The address of the node that takes it, for as long as it runs; null for a command, which other commands wait for.</param>
-    /// <exception cref="Refusal">A node has it.</exception>
+    /// <param name="path">The lock file. The owning node's address is stored next to it, with the suffix <c>.owner</c>.</param>
+    /// <param name="place">The domain's address, for messages.</param>
+    /// <param name="node">
+    /// The address of the node that takes the lock; null for a command, which other processes wait for instead of failing.
+    /// </param>
+    /// <exception cref="Refusal">A node holds the lock.</exception>
     public static async Task<StoreLock> TakeAsync(string path, string place, string? node, CancellationToken stop)
     {
         var owner = path + ".owner";
@@ -48,7 +50,8 @@ sealed class StoreLock : IDisposable
     {
         using (held)
         {
-            // First, so that nobody is sent to a node that has gone. Of a domain that was removed nothing is left.
+            // Clear the address before unlocking, so that no user is referred to a stopped node. The file is missing if the domain was
+            // removed.
             if (File.Exists(owner))
             {
                 File.WriteAllText(owner, "");

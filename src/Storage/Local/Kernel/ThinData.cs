@@ -3,15 +3,15 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>A logical volume that stays thin: whole chunks become zeros by giving them back. The kernel itself would write zeros into new ones.</summary>
-/// <param name="chunkBytes">0: its chunks stay, and are written.</param>
+/// <summary>Zeroes whole chunks of a thin volume by discarding them. The kernel would allocate chunks and write zeros to them.</summary>
+/// <param name="chunkBytes">The pool's chunk size; 0 to never zero by discarding.</param>
 sealed class ThinData(IDataDevice device, int sectorSize, long chunkBytes) : IDataDevice
 {
     public string Name => device.Name;
 
     public string? Number => device.Number;
 
-    /// <summary>Larger ones than the device has are whole ones of its own.</summary>
+    /// <summary>A larger sector size is always a multiple of the device's own.</summary>
     public int SectorSize => Math.Max(sectorSize, device.SectorSize);
 
     public long SizeBytes => device.SizeBytes;
@@ -20,14 +20,14 @@ sealed class ThinData(IDataDevice device, int sectorSize, long chunkBytes) : IDa
 
     public long DiscardStepBytes => device.DiscardStepBytes;
 
-    /// <returns>0: no thin volume, or one that does not read as zeros where it has nothing.</returns>
+    /// <returns>The chunk size; 0 unless the device is a thin volume whose discarded chunks read as zeros.</returns>
     public static long ChunkOf(string? number)
     {
         if (number is null || Sysfs.Text($"/sys/dev/block/{number}/dm/uuid") is not { Length: > 0 } uuid || DeviceMapper.TryOpen() is not { } kernel)
         {
             return 0;
         }
-        // "254:3 7". A third word is what lies below it, and shows through where a chunk was given back.
+        // The parameters look like "254:3 7". A third one is an external origin, whose data would reappear after a discard.
         return kernel.Find(uuid)?.Live is [{ Type: "thin" } target] && target.Parameters.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length == 2
             && long.TryParse(Sysfs.Text($"/sys/dev/block/{number}/queue/discard_max_bytes"), out var most) && most > 0
             && long.TryParse(Sysfs.Text($"/sys/dev/block/{number}/queue/discard_granularity"), out var chunk) ? chunk : 0;
@@ -55,7 +55,7 @@ sealed class ThinData(IDataDevice device, int sectorSize, long chunkBytes) : IDa
             await device.ZeroAsync(offsetBytes, lengthBytes, mayPunch);
             return;
         }
-        // The kernel gives back whole chunks only, and leaves the rest as it is.
+        // The kernel discards only whole chunks, so zero the partial ones at both ends.
         if (offsetBytes < first)
         {
             await device.ZeroAsync(offsetBytes, first - offsetBytes, mayPunch);

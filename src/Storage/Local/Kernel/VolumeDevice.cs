@@ -6,7 +6,7 @@ namespace OvirtSpm.Storage.Local.Kernel;
 /// <summary>A block device that is a volume, open for direct I/O.</summary>
 sealed class VolumeDevice : IOpenFile
 {
-    /// <summary>As for a file.</summary>
+    /// <summary>The same number of I/O threads as for a volume file.</summary>
     const int Threads = 4;
 
     readonly DirectBlockDevice device;
@@ -20,7 +20,7 @@ sealed class VolumeDevice : IOpenFile
 
     public IDataDevice Data { get; }
 
-    /// <exception cref="IOException">It cannot be opened, or is too small.</exception>
+    /// <exception cref="IOException">The device cannot be opened, or is too small.</exception>
     public static VolumeDevice Open(string path, bool readOnly, int sectorSize, long sizeBytes)
     {
         try
@@ -33,7 +33,9 @@ sealed class VolumeDevice : IOpenFile
         }
     }
 
-    /// <summary>The kernel opens a device for one alone, and so keeps file systems and other devices away. QEMU does not ask for that.</summary>
+    /// <summary>
+    /// Opens the device with O_EXCL, which excludes mounts and stacked devices, but not QEMU, which does not use that flag.
+    /// </summary>
     public bool TryLock()
     {
         var descriptor = Libc.open(device.Path, Libc.O_RDONLY | Libc.O_CLOEXEC | Libc.O_EXCL, 0);

@@ -1,11 +1,11 @@
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>A disk that can be read from somewhere, whatever its format is there.</summary>
+/// <summary>A template source that reads a disk's guest-visible contents, whatever its stored format.</summary>
 sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITemplatePieces
 {
     const int PieceBytes = 4 << 20, InFlight = 4;
 
-    /// <summary>Zeros are left out in steps of this: smaller holes would tear the file into pieces.</summary>
+    /// <summary>The granularity at which zeros are skipped; smaller holes would fragment the file.</summary>
     const int HoleBytes = 64 << 10;
 
     /// <summary>ENOSPC.</summary>
@@ -15,7 +15,7 @@ sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITem
 
     public ITemplatePieces Pieces => this;
 
-    /// <summary>All that a server tells of its disk.</summary>
+    /// <summary>The size, which is all that a server reveals about the version of its disk.</summary>
     public string? Edition => $"{SizeBytes} bytes";
 
     public async Task FillAsync(string path, IProgress<double> progress, CancellationToken stop)
@@ -26,7 +26,7 @@ sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITem
         var (done, all) = (0L, pieces.Sum(piece => (long)piece.Length));
         await Parallel.ForEachAsync(pieces, new ParallelOptions { MaxDegreeOfParallelism = InFlight, CancellationToken = stop }, async (piece, ended) =>
         {
-            // Whole blocks of the target; behind the disk's end there are zeros.
+            // Pad with zeros to whole blocks of the target.
             var buffer = new byte[LocalDescription.RoundSize(piece.Length)];
             await disk.ReadAsync(piece.Start, buffer.AsMemory(0, piece.Length), ended);
             try
@@ -55,7 +55,7 @@ sealed class DiskSource(IRawDisk disk, IDiskFiles files) : ITemplateSource, ITem
 
     public ValueTask DisposeAsync() => disk.DisposeAsync();
 
-    /// <summary>What has data, in whole blocks: of two runs that share one, the second begins behind it.</summary>
+    /// <summary>Splits the data runs into block-aligned pieces. A block that two runs share is copied with the first.</summary>
     IEnumerable<(long Start, int Length)> PiecesOf(IReadOnlyList<DiskRun> runs)
     {
         var next = 0L;

@@ -1,8 +1,8 @@
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>A template that is read from a file, or from what an NBD server exports as one. It must stay as it is until all was read.</summary>
-/// <param name="shown">Its address, for people.</param>
-/// <param name="leave">Takes back what was attached for it; says what went wrong.</param>
+/// <summary>A template in a file or an NBD export. It must not change until it has been read completely.</summary>
+/// <param name="shown">The address without passwords, for messages.</param>
+/// <param name="leave">Detaches the source; returns an error message, or null on success.</param>
 sealed class FileSource(ITemplateSource content, IImageFile file, string shown, Func<Task<string?>> leave, Action<string> note) : ITemplateSource
 {
     public long SizeBytes => content.SizeBytes;
@@ -25,7 +25,7 @@ sealed class FileSource(ITemplateSource content, IImageFile file, string shown, 
 
     public async ValueTask DisposeAsync()
     {
-        // QEMU's tools end only when nothing that they asked for is open: a server that says nothing would keep them.
+        // Close the connection first: QEMU's tools exit only when no read is pending, so a silent server would block them.
         (file as NbdImage)?.Dispose();
         try
         {

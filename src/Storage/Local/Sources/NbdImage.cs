@@ -4,8 +4,8 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>What an NBD server exports, as if it were a file of this host: raw, or an image of the format that was declared.</summary>
-/// <remarks>QEMU's tools read it through a socket of ours, as they read files: they run as a user who reaches nothing else.</remarks>
+/// <summary>Presents an NBD export as an image file of the declared format.</summary>
+/// <remarks>QEMU's tools read it through a socket of this process, as they read files, because they run as an unprivileged user.</remarks>
 sealed class NbdImage : IImageFile
 {
     const int UsualPort = 10809;
@@ -19,10 +19,10 @@ sealed class NbdImage : IImageFile
 
     public long SizeBytes => client.SizeBytes;
 
-    /// <summary>Why something could not be read; null when everything could.</summary>
+    /// <summary>The first read error; null if there was none.</summary>
     public string? Failure { get; private set; }
 
-    /// <exception cref="Refusal">It has no export, no host or no socket.</exception>
+    /// <exception cref="Refusal">The address is not a valid NBD URL.</exception>
     public static (EndPoint Place, string Export) Read(TemplateAddress address)
     {
         var export = address.Path.StartsWith('/') ? address.Path[1..] : address.Path;
@@ -47,8 +47,8 @@ sealed class NbdImage : IImageFile
             $"'{address.Shown}' is not the address of an NBD export: use nbd://HOST[:PORT]/EXPORT or nbd+unix:///EXPORT?socket=/PATH.");
     }
 
-    /// <param name="shown">The address for people.</param>
-    /// <exception cref="Refusal">Nobody answers, or there is no such export.</exception>
+    /// <param name="shown">The address without passwords, for messages.</param>
+    /// <exception cref="Refusal">The server does not respond, or the export does not exist.</exception>
     public static async Task<NbdImage> OpenAsync(TemplateAddress address, string shown, TimeProvider clock, CancellationToken stop)
     {
         var (place, export) = Read(address);
@@ -73,7 +73,7 @@ sealed class NbdImage : IImageFile
     public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
         var (before, after) = (offsetBytes % client.BlockBytes, -(offsetBytes + buffer.Length) & (client.BlockBytes - 1));
-        // Headers are read to the byte.
+        // Image headers are read at arbitrary offsets, so align the request to the server's block size.
         var whole = before + after == 0 ? buffer : new byte[before + buffer.Length + after];
         try
         {
@@ -95,6 +95,6 @@ sealed class NbdImage : IImageFile
 
     public (bool IsData, long EndBytes) RunAt(long offsetBytes) => map.RunAt(offsetBytes);
 
-    /// <summary>Also while it is read: who reads then is told that it ended.</summary>
+    /// <summary>May be called during a read, which then fails.</summary>
     public void Dispose() => client.DisposeAsync().AsTask().GetAwaiter().GetResult();
 }

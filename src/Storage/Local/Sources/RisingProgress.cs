@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>Parts of one piece of work end in any order; whoever watches sees it go forward only.</summary>
+/// <summary>Passes on only increasing progress values, because concurrent parts of a job finish in any order.</summary>
 sealed class RisingProgress(IProgress<double> told) : IProgress<double>
 {
     readonly Lock gate = new();

@@ -2,8 +2,11 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>A program of the host's administrator that reaches addresses of one scheme: <c>attach URI</c> prints where, <c>detach URI</c> takes it back.</summary>
-/// <remarks>It runs as root with what other people typed, so it is believed only where nobody but root can have put it.</remarks>
+/// <summary>
+/// An administrator's helper program for one URL scheme: <c>attach URI</c> prints a local path or NBD address, and <c>detach URI</c>
+/// releases it.
+/// </summary>
+/// <remarks>It runs as root with user-supplied input, so the program and its directory must be writable only by root.</remarks>
 sealed class SchemeProgram
 {
     public const string UsualFolder = "/etc/spm/schemes";
@@ -16,7 +19,7 @@ sealed class SchemeProgram
 
     SchemeProgram(TemplateAddress address, string program, TimeProvider clock) => (this.address, this.program, this.clock) = (address, program, clock);
 
-    /// <exception cref="Refusal">There is none for this scheme, or somebody else than root could have written it.</exception>
+    /// <exception cref="Refusal">The scheme has no executable program, or a user other than root could have written it.</exception>
     public static SchemeProgram For(TemplateAddress address, string folder, TimeProvider clock)
     {
         var program = $"{folder}/{address.Scheme}";
@@ -37,7 +40,7 @@ sealed class SchemeProgram
     }
 
     /// <returns>A path, or an address that begins with <c>nbd+unix:</c>.</returns>
-    /// <exception cref="Refusal">It failed, printed something else, or did not end in time. What it may have left is detached.</exception>
+    /// <exception cref="Refusal">The program failed, printed invalid output or timed out; <c>detach</c> has then been run.</exception>
     public async Task<string> AttachAsync(CancellationToken stop)
     {
         try
@@ -53,7 +56,7 @@ sealed class SchemeProgram
         }
     }
 
-    /// <returns>What went wrong; null when nothing did.</returns>
+    /// <returns>An error message; null on success.</returns>
     public async Task<string?> DetachAsync()
     {
         try
@@ -72,7 +75,7 @@ sealed class SchemeProgram
         using var limit = new CancellationTokenSource(Limit, clock);
         using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.", makesFiles: true);
         var (answer, complaint) = (new CapturedOutput(process.StandardOutput), new CapturedOutput(process.StandardError));
-        // Its children are killed too: a mount that hangs would go on.
+        // Kill its children, too, or a hung mount command would keep running.
         if (!await process.WaitOrKillAsync(stop, limit.Token, () => process.Kill(entireProcessTree: true)))
         {
             throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await SaidAsync(complaint)}.");

@@ -1,9 +1,11 @@
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>Work that reads a template where it lies. Cancelled, it does not wait for a server that says nothing; failed, it says why.</summary>
+/// <summary>
+/// Runs a read of a template's source. Cancellation interrupts a silent NBD server, and a failure reports the server's error.
+/// </summary>
 static class SourceReading
 {
-    /// <param name="shown">The address for people.</param>
+    /// <param name="shown">The address without passwords, for messages.</param>
     public static async Task<T> RunAsync<T>(IImageFile file, string shown, Func<Task<T>> act, CancellationToken stop)
     {
         var far = file as NbdImage;
@@ -16,7 +18,7 @@ static class SourceReading
         {
             throw new OperationCanceledException(stop);
         }
-        // QEMU's tools know of it only that it failed.
+        // Report the original error; QEMU's tools see only a failed read.
         catch (Exception failed) when (failed is Refusal or IOException && far?.Failure is not null)
         {
             throw EndedEarly(shown, far.Failure);

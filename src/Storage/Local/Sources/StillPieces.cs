@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>Pieces of a file that has to stay as it was when it was opened.</summary>
-/// <param name="shown">Its address, for people.</param>
+/// <summary>Random access to a template file. Reads fail once the file has changed since it was opened.</summary>
+/// <param name="shown">The address without passwords, for messages.</param>
 sealed class StillPieces(ITemplatePieces pieces, IImageFile file, string shown) : ITemplatePieces
 {
     public long SizeBytes => pieces.SizeBytes;

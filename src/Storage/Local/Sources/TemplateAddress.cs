@@ -3,29 +3,29 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>The address of a template as a person typed it, in its parts (RFC 3986).</summary>
-/// <param name="Typed">All of it, with passwords.</param>
-/// <param name="User">What stands before the host's <c>@</c>; empty where nothing does.</param>
-/// <param name="TypedPath">With <c>%20</c> for a blank.</param>
+/// <summary>A template's URL, split into its parts (RFC 3986).</summary>
+/// <param name="Typed">The complete URL as entered, including passwords.</param>
+/// <param name="User">The user information before <c>@</c>; empty if there is none.</param>
+/// <param name="TypedPath">The path, still percent-encoded.</param>
 sealed partial record TemplateAddress(string Typed, string Scheme, string User, string Host, int? Port, string TypedPath, string Query)
 {
     const string Hidden = "***";
 
-    /// <exception cref="Refusal">It is none.</exception>
+    /// <exception cref="Refusal">The text is not a valid URL.</exception>
     public static TemplateAddress Parse(string typed) => TryParse(typed) ?? throw Refusal.Invalid(
         $"'{Show(typed)}' is not a template address: use SCHEME://HOST/PATH, such as file:///PATH, nbd://HOST/EXPORT or spm://HOST/VOLUME. "
             + "Write '#' as %23, and in a password '/' as %2F, '?' as %3F and '@' as %40.");
 
-    /// <summary>For people: without passwords, whatever it is.</summary>
+    /// <summary>Hides the passwords in an address for display, even if it cannot be parsed.</summary>
     public static string Show(string typed) => TryParse(typed) is { } address ? address.Shown
-        // Where its parts are is not known: a password may be anywhere.
+        // In an invalid URL, a password may be anywhere.
         : typed.AsSpan().IndexOfAny('@', '?') >= 0 ? $"{typed[..Math.Max(typed.IndexOf(':', StringComparison.Ordinal), 0)]}:{Hidden}" : typed;
 
     public string Path => Uri.UnescapeDataString(TypedPath);
 
     public string Shown => $"{Scheme}:{(Typed.AsSpan(Scheme.Length + 1).StartsWith("//") ? "//" : "")}{(User.Length > 0 ? Hidden + "@" : "")}{Host}{(Port is { } port ? $":{port}" : "")}{TypedPath}{(Query.Length == 0 ? "" : IsPlain(Scheme) ? "?" + Query : "?" + Hidden)}";
 
-    /// <summary>Takes out of what a program said what it should not have repeated.</summary>
+    /// <summary>Removes this address's secrets from a program's output.</summary>
     public string Hide(string said)
     {
         string[] parts = [User, User[(User.IndexOf(':', StringComparison.Ordinal) + 1)..], .. IsPlain(Scheme) ? [] : Query.Split('&').Select(part => part[(part.IndexOf('=', StringComparison.Ordinal) + 1)..])];
@@ -33,7 +33,7 @@ sealed partial record TemplateAddress(string Typed, string Scheme, string User, 
             .Aggregate(said.Replace(Typed, Shown, StringComparison.Ordinal), (text, secret) => text.Replace(secret, Hidden, StringComparison.Ordinal));
     }
 
-    /// <summary>None of them has a password behind its question mark.</summary>
+    /// <summary>Whether the scheme's query string is known to contain no password.</summary>
     static bool IsPlain(string scheme) => scheme is "file" or "nbd" or "nbd+unix";
 
     static TemplateAddress? TryParse(string typed)

@@ -6,10 +6,10 @@ using OvirtSpm.Storage.Local.Sources.Trees;
 
 namespace OvirtSpm.Storage.Local.Sources;
 
-/// <summary>Reaches templates by their addresses.</summary>
+/// <summary>Opens templates by their URLs.</summary>
 /// <param name="open">Opens a file of this host.</param>
-/// <param name="note">Told what a person should look after; nothing fails for it.</param>
-/// <param name="schemes">Where the programs for other schemes are.</param>
+/// <param name="note">Receives warnings for the user.</param>
+/// <param name="schemes">The directory of the helper programs for other schemes.</param>
 sealed class TemplateSources(
     IVolumeServer server, string scratch, Func<string, IImageFile> open, IDiskFiles disks, TimeProvider clock, Action<string> note, string schemes = SchemeProgram.UsualFolder) : ITemplateSources
 {
@@ -124,6 +124,6 @@ sealed class TemplateSources(
         : throw Refusal.Invalid(
             $"'{address.Shown}' is not the address of a volume: use spm://HOST:PORT/VOLUME, with any node of its domain.");
 
-    /// <summary>Of one path there is one address, which people can read.</summary>
+    /// <summary>Encodes a path for a URL, escaping only what is necessary, so that the result is canonical and readable.</summary>
     static string Written(string path) => string.Concat(path.Select(letter => letter is '%' or '?' or '#' || char.IsControl(letter) ? Uri.EscapeDataString($"{letter}") : $"{letter}"));
 }

@@ -1,25 +1,25 @@
 namespace OvirtSpm.Storage.Local.Templates;
 
-/// <summary>Port: templates as disks that can be used before they were fetched. What was read once is kept on this host.</summary>
+/// <summary>Port: serves templates before they have been fetched, and caches what is read on this host.</summary>
 interface ITemplateServers
 {
-    /// <summary>The folder of their sockets, each named by its template's uuid.</summary>
+    /// <summary>The directory of the servers' sockets, each named after its template's UUID.</summary>
     string Sockets { get; }
 
-    /// <summary>Sockets of those that were started.</summary>
+    /// <summary>The sockets of the servers that have been started.</summary>
     IReadOnlyList<string> Running();
 
-    /// <summary>Somebody answers for it from now on, who outlives this process. Asked again the answer is the same.</summary>
-    /// <returns>A Unix socket that speaks NBD; the export has the template's uuid for a name.</returns>
-    /// <exception cref="Refusal">It cannot be reached, and was not read before.</exception>
+    /// <summary>Starts a server for the template unless one is running. The server outlives this process.</summary>
+    /// <returns>The path of an NBD socket whose export name is the template's UUID.</returns>
+    /// <exception cref="Refusal">The source is unreachable, and the template has no cache.</exception>
     Task<string> ServeAsync(VolumeNotes template, CancellationToken stop);
 
-    /// <summary>Of what is served; null when nothing is kept of it.</summary>
+    /// <summary>The version of the cached template; null if it has no cache.</summary>
     string? EditionOf(Guid template);
 
-    /// <summary>Nobody answers for it any more; what is kept of it stays.</summary>
+    /// <summary>Stops the template's server but keeps its cache.</summary>
     Task StopAsync(Guid template);
 
-    /// <summary>Takes away what is kept of it.</summary>
+    /// <summary>Stops the template's server and deletes its cache.</summary>
     Task ForgetAsync(Guid template);
 }

@@ -1,49 +1,53 @@
 namespace OvirtSpm.Storage.Local.Templates;
 
-/// <summary>Port: reaches templates that live elsewhere.</summary>
+/// <summary>Port: opens templates that are stored outside the domain.</summary>
 interface ITemplateSources
 {
-    /// <summary>Looks at what was typed, and asks nobody.</summary>
-    /// <returns>As it is kept.</returns>
-    /// <exception cref="Refusal">No scheme, an unknown one, or a format that does not go with it.</exception>
+    /// <summary>Validates an address and format without contacting the source.</summary>
+    /// <returns>The normalized form, for storing.</returns>
+    /// <exception cref="Refusal">The scheme is missing or unknown, or does not support the format.</exception>
     TemplateOrigin Check(TemplateOrigin given);
 
-    /// <summary>For people: without passwords.</summary>
+    /// <summary>The address without passwords, for display.</summary>
     string Shown(string uri);
 
-    /// <exception cref="Refusal">It cannot be reached, or is not what was declared. The message names the address, without passwords.</exception>
+    /// <exception cref="Refusal">
+    /// The source is unreachable, or does not have the declared format. The message contains no passwords.
+    /// </exception>
     Task<ITemplateSource> OpenAsync(TemplateOrigin origin, CancellationToken stop);
 }
 
-/// <summary>One template that is reached now.</summary>
+/// <summary>An open template source.</summary>
 interface ITemplateSource : IAsyncDisposable
 {
-    /// <summary>Of the disk, whole blocks of 4 KiB; 0 for a tree.</summary>
+    /// <summary>The disk size, rounded up to 4 KiB; 0 for a tree.</summary>
     long SizeBytes { get; }
 
-    /// <summary>Writes all of it, with holes where it reads as zeros, and makes it durable.</summary>
+    /// <summary>Copies the whole template durably, leaving holes where a disk contains zeros.</summary>
     /// <param name="path">A file or block device of <see cref="SizeBytes"/> that reads as zeros, or an empty directory.</param>
-    /// <exception cref="Refusal">It ended early, changed meanwhile, or may not be used; what was written is the caller's to remove.</exception>
+    /// <exception cref="Refusal">
+    /// The source is truncated or invalid, or has changed meanwhile. The caller must remove the partial copy.
+    /// </exception>
     Task FillAsync(string path, IProgress<double> progress, CancellationToken stop);
 
-    /// <summary>For volumes that are used before all of it is here; null where it only comes as a whole.</summary>
+    /// <summary>Random access, for linked volumes; null if the source can only be copied as a whole.</summary>
     ITemplatePieces? Pieces => null;
 }
 
-/// <summary>A template's disk, from any place at any time.</summary>
+/// <summary>Random read access to a template's disk.</summary>
 interface ITemplatePieces
 {
-    /// <summary>Whole blocks of 4 KiB.</summary>
+    /// <summary>The disk size, rounded up to 4 KiB.</summary>
     long SizeBytes { get; }
 
-    /// <summary>Tells this content from a later one at the same address; null where nothing does.</summary>
+    /// <summary>A version string for detecting a changed source. For some sources it is only the size; null if none is available.</summary>
     string? Edition { get; }
 
-    /// <summary>Inside <see cref="SizeBytes"/>; what lies behind the disk's own end reads as zeros.</summary>
-    /// <exception cref="Refusal">It cannot be read, or was changed since it was opened.</exception>
+    /// <summary>Reads a range within <see cref="SizeBytes"/>. The padding after the disk's exact end reads as zeros.</summary>
+    /// <exception cref="Refusal">The source cannot be read, or has changed since it was opened.</exception>
     Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop);
 
-    /// <summary>Where it has data, in order and without gaps up to the disk's own end.</summary>
-    /// <exception cref="Refusal">It cannot be read.</exception>
+    /// <summary>Maps the disk's data and zeros, as ordered runs that cover the disk up to its exact end.</summary>
+    /// <exception cref="Refusal">The source cannot be read.</exception>
     Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop);
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Local.Templates;
 
-/// <summary>One copy that several wait for. It begins with the first of them, and is given up with the last.</summary>
+/// <summary>A fetch that several callers share. It starts with the first caller, and is canceled when the last stops waiting.</summary>
 sealed class SharedFetch(Func<IProgress<double>, CancellationToken, Task<StoredVolume>> copy) : IProgress<double>
 {
     readonly Lock gate = new();
@@ -21,7 +21,7 @@ sealed class SharedFetch(Func<IProgress<double>, CancellationToken, Task<StoredV
         }
     }
 
-    /// <returns>Null: all who waited have gone, and nobody joins any more.</returns>
+    /// <returns>Null if the fetch has been abandoned and cannot be joined.</returns>
     public async Task<StoredVolume?> JoinAsync(IProgress<double> progress, CancellationToken ended)
     {
         Task<StoredVolume> mine;
@@ -60,7 +60,7 @@ sealed class SharedFetch(Func<IProgress<double>, CancellationToken, Task<StoredV
         return await copy(this, stop.Token);
     }
 
-    /// <summary>The last one waits until nothing half-made is left.</summary>
+    /// <summary>The last caller to leave cancels the fetch, and waits until the partial copy has been removed.</summary>
     async Task LeaveAsync(IProgress<double> progress, Task<StoredVolume> copying)
     {
         lock (gate)

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Storage.Local.Templates;
 
-/// <summary>Templates of this host: known, fetched when somebody needs them, and forgotten.</summary>
+/// <summary>Registers this host's templates, and fetches them on demand.</summary>
 sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpace space, TimeProvider clock)
 {
     readonly ConcurrentDictionary<Guid, SharedFetch> fetches = [];
@@ -28,7 +28,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
         return await ThereAsync(uuid);
     }
 
-    /// <summary>However many ask at once, it is copied once. Each may stop waiting; the copy ends with the last of them.</summary>
+    /// <summary>Fetches a template once for all concurrent callers. The fetch is canceled only when all of them have canceled.</summary>
     public async Task<StoredVolume> FetchAsync(StoredVolume template, IProgress<double> progress, CancellationToken stop)
     {
         if (template.IsThere)
@@ -53,7 +53,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
                     fetches.TryRemove(KeyValuePair.Create(template.Uuid, fetch));
                 }
             }
-            // Its last caller had just gone when this one came.
+            // The fetch was abandoned just before this caller could join it.
             template = await ThereAsync(template.Uuid);
             if (template.IsThere)
             {
@@ -64,7 +64,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
 
     async Task<StoredVolume> CopyAsync(StoredVolume template, IProgress<double> progress, CancellationToken stop)
     {
-        // An earlier one may have ended since its caller looked.
+        // Another fetch may have completed since the caller checked.
         if (await ThereAsync(template.Uuid) is { IsThere: true } there)
         {
             return there;

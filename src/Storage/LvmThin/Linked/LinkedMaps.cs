@@ -2,14 +2,15 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 
-/// <summary>The kernel's maps of a volume that is linked to its template.</summary>
-/// <remarks><code>
-/// /dev/mapper/spm-VOLUME        thin POOL ID NBD    what guests open: their own writes, and below them the template
-/// /dev/mapper/spm-VOLUME-keep   linear, one sector  holds the next one open
-/// /dev/GROUP/VOLUME             thin POOL ID        lvm2's own: reads zeros where the template belongs, and is for nobody
+/// <summary>The device-mapper devices of a linked volume.</summary>
+/// <remarks>
+/// <code>
+/// /dev/mapper/spm-VOLUME        thin POOL ID NBD    opened by guests; the template is its external origin
+/// /dev/mapper/spm-VOLUME-keep   linear, one sector  the keeper, which holds lvm2's device open
+/// /dev/GROUP/VOLUME             thin POOL ID        lvm2's device; unusable, as it reads zeros instead of the template
 /// </code>
-/// Without the keeper 'lvremove' would take a volume out of the group while its guest writes, fail in the kernel, and leave a pool that cannot be grown.
-/// The uuids are written as LVM writes those of its layers: lvm2 does not look for devices of its own in a guest's disk.
+/// Without the keeper, 'lvremove' would remove a volume in use from the metadata, fail in the kernel, and leave a pool that cannot be
+/// grown. The UUIDs have the form of LVM's internal layers, so that lvm2 does not scan a guest's disk for physical volumes.
 /// </remarks>
 sealed class LinkedMaps(DeviceMapper kernel)
 {
@@ -19,16 +20,16 @@ sealed class LinkedMaps(DeviceMapper kernel)
 
     public static string NameOf(Guid volume) => $"spm-{volume}";
 
-    /// <summary>What guests open; null: it is not attached.</summary>
+    /// <summary>The device that guests open; null if the volume is not attached.</summary>
     /// <param name="own">The uuid of lvm2's map.</param>
     public MapState? Find(string own) => kernel.Find(own + Guest);
 
-    /// <summary>Goes on where a crash has left it, and takes over a new size.</summary>
-    /// <param name="own">The uuid of lvm2's map, which is there.</param>
-    /// <param name="pool">The uuid of the pool's.</param>
-    /// <param name="template">The number of the device that reads as the template.</param>
+    /// <summary>Creates the devices, completing any that a crash has left, or applies a new size.</summary>
+    /// <param name="own">The UUID of lvm2's map, which must exist.</param>
+    /// <param name="pool">The UUID of the pool's map.</param>
+    /// <param name="template">The device number of the template's NBD device.</param>
     /// <returns>The path for guests.</returns>
-    /// <exception cref="Refusal">It is open as something else.</exception>
+    /// <exception cref="Refusal">A device is open with a different table or access mode.</exception>
     public string Make(Guid volume, string own, string pool, string template, long sizeBytes, bool readOnly)
     {
         var below = kernel.Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
@@ -38,12 +39,12 @@ sealed class LinkedMaps(DeviceMapper kernel)
         var poolNumber = kernel.Find(pool)?.Number ?? throw Refusal.Unavailable("the thin pool is not active.");
         Make(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"), readOnly);
         var map = Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
-        // What a guest discards would read as the template again, even where it had overwritten that with zeros.
+        // Disable discards: a discarded range would read as the template again, even if the guest had zeroed it.
         File.WriteAllText($"/sys/dev/block/{map.Number}/queue/discard_max_bytes", "0");
         return kernel.MakeNode(map);
     }
 
-    /// <returns>False: somebody has it open, and all stays.</returns>
+    /// <returns>False if one of the devices is open.</returns>
     public bool TryRemove(Guid volume, string own)
     {
         if (!kernel.Remove(own + Guest))

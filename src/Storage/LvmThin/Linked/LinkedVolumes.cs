@@ -2,19 +2,20 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 
-/// <summary>Volumes that are used before their template was fetched.</summary>
-/// <remarks><code>
-/// template's server ◀─ a process of ours that keeps what was read ◀─ /dev/nbdN ◀─ the volume's map ◀─ guest
+/// <summary>Manages linked volumes, which are usable before their template has been fetched.</summary>
+/// <remarks>
+/// <code>
+/// template's source ◀─ cache process ◀─ /dev/nbdN ◀─ the volume's map ◀─ guest
 /// </code>
-/// Made from left to right and taken away from right to left. Each part is named for what it belongs to, so whoever comes after a crash goes on.
-/// Stock lvm2 must not activate such a volume by itself: it would read zeros where the template belongs. Hence its flag "skip activation".
+/// The stack is built from left to right and torn down in reverse. Each part is named after its volume or template, so it can be found
+/// after a crash. The volume has the "skip activation" flag, because lvm2's own map would read zeros instead of the template.
 /// </remarks>
 sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
 {
-    /// <summary>A killed process comes back by itself; this is for one that could not.</summary>
+    /// <summary>How often to check for a cache process that its supervisor could not restart.</summary>
     static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Attaching one volume must not meet the end of another one's template.</summary>
+    /// <summary>Keeps a template's server from being stopped while another volume is attaching to it.</summary>
     readonly SemaphoreSlim alone = new(1);
 
     LinkedMaps Maps => new(store.Kernel);
@@ -42,7 +43,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
     }
 
-    /// <summary>As a crash left it, or whole already.</summary>
+    /// <summary>Builds the volume's device stack, reusing any parts that exist.</summary>
     /// <returns>The path for guests.</returns>
     public async Task<string> AttachAsync(ThinGroup group, ThinVolume volume, bool readOnly)
     {
@@ -83,10 +84,10 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
     }
 
-    /// <returns>As a clause; null: nobody has it open.</returns>
+    /// <returns>What has the volume open, for messages; null if it is unused.</returns>
     public string? UserOf(ThinGroup group, ThinVolume volume) => Maps.Find(group.MapOf(volume.Logical)) is { OpenCount: > 0 } map ? DeviceUsers.Describe(map.Number) : null;
 
-    /// <summary>After its volume became larger.</summary>
+    /// <summary>Reloads the map of an attached volume that has been enlarged.</summary>
     public async Task ResizeAsync(ThinGroup group, ThinVolume volume)
     {
         if (Maps.Find(group.MapOf(volume.Logical)) is { } map)
@@ -95,13 +96,13 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
     }
 
-    /// <summary>Writes into a volume what it still reads from its template. lvm2 and everybody else may use it then.</summary>
-    /// <remarks>Killed in between it is still linked, and reads the same: what was written is its own now.</remarks>
+    /// <summary>Copies into a volume the blocks that it still reads from its template, which makes it an ordinary thin volume.</summary>
+    /// <remarks>After an interruption, the volume is still linked and has the same contents.</remarks>
     public async Task UnlinkAsync(ThinGroup group, ThinVolume volume, IProgress<double> progress, CancellationToken stop)
     {
         await store.Pool.ReadyAsync($"volume {LocalDescription.Called(volume.Notes)} is still linked");
         var path = await AttachAsync(group, volume, readOnly: false);
-        // The template may need more than the pool has, and a command has no node that looks after it.
+        // Grow the pool during the copy, because an offline command has no node that would do so.
         using var copied = new CancellationTokenSource();
         var tending = store.Pool.TendAsync(copied.Token);
         try
@@ -122,12 +123,12 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
             await DetachAsync(group, volume);
         }
         var (linked, free) = (ThinTags.Of(volume.Notes), ThinTags.Of(volume.Notes with { IsLinked = false, Edition = null }));
-        // One commit: without the flag lvm2 maps it by itself, and that map must not be one that still needs the template.
+        // Clear the linked tags and the skip flag in one commit, so that lvm2 never activates a volume that is still linked.
         await store.Lvm.RunAsync($"{store.NameOf(volume)} stays linked", "lvchange", ["-kn", .. Lvm.Remove(linked.Except(free)), store.NameOf(volume)]);
         await store.Lvm.RunAsync($"{store.NameOf(volume)} is independent of its template, but not mapped", "lvchange", "-ay", store.NameOf(volume));
     }
 
-    /// <summary>What a crash or the end of this host's programs left: volumes in use go on reading, and what has no volume above it goes.</summary>
+    /// <summary>Recovers after a crash: reconnects the volumes in use, and removes unused maps, NBD devices and cache processes.</summary>
     public async Task TidyAsync(ThinGroup group, Func<Guid, bool> isUsed)
     {
         try
@@ -144,11 +145,11 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         catch (Exception later) when (later is Refusal or IOException)
         {
-            // The domain opens all the same; whoever activates such a volume is told what is wrong.
+            // Open the domain anyway; activating the affected volume reports the error.
         }
     }
 
-    /// <summary>Until it is stopped: guests that read from a process that was killed get another one.</summary>
+    /// <summary>Restarts the missing cache processes of volumes in use, until it is stopped.</summary>
     public async Task TendAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -161,7 +162,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
     }
 
-    /// <summary>Takes away what was read of a template that is forgotten.</summary>
+    /// <summary>Deletes the cache of a removed template.</summary>
     public Task ForgetAsync(Guid template) => templates.ForgetAsync(template);
 
     async Task LookAfterAsync(CancellationToken stop)
@@ -173,7 +174,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         catch (Exception later) when (later is Refusal or IOException)
         {
-            // The group cannot be read now; the next look tries again.
+            // The group cannot be read; the next poll retries.
         }
         finally
         {
@@ -191,7 +192,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
             }
             catch (Exception later) when (later is Refusal or IOException or OperationCanceledException)
             {
-                // Guests wait; the next look tries again.
+                // Guests keep waiting; the next poll retries.
             }
         }
     }
@@ -202,7 +203,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         var socket = await templates.ServeAsync(template, stop);
         if (volume.Notes.Edition is { } wanted && EditionOf(template.Uuid) is { } found && found != wanted)
         {
-            // What was kept of it was lost, and the address has another image: the guest's writes would lie over that.
+            // The cache was lost, and the source has a different image. Combining it with the guest's writes would corrupt the disk.
             if (!group.Finished.Any(other => other.Notes.Origin == template.Uuid && other.Notes.Edition == found))
             {
                 await templates.ForgetAsync(template.Uuid);
@@ -213,8 +214,8 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         return await NbdDevices.ConnectAsync(socket, template.Name, stop);
     }
 
-    /// <summary>lvm2's own map, too: whoever read that would find zeros.</summary>
-    /// <returns>False: somebody has it open, and all stays.</returns>
+    /// <summary>Removes the volume's maps, including lvm2's, which would read zeros instead of the template.</summary>
+    /// <returns>False if the volume is open.</returns>
     async Task<bool> TryUnmapAsync(ThinGroup group, ThinVolume volume)
     {
         if (!Maps.TryRemove(volume.Notes.Uuid, group.MapOf(volume.Logical)))
@@ -225,7 +226,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         return true;
     }
 
-    /// <summary>Ends what no volume reads from any more.</summary>
+    /// <summary>Disconnects the NBD devices and stops the cache processes that no volume uses.</summary>
     async Task ReleaseAsync()
     {
         var devices = NbdDevices.List(templates.Sockets);

@@ -6,25 +6,31 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 
-/// <summary>Block devices of this host that read from a server on a Unix socket. They stay when this process ends, and are found again by that socket.</summary>
+/// <summary>
+/// Manages kernel NBD devices that read from a Unix socket. They outlive this process, and are identified by the socket's path.
+/// </summary>
 /// <remarks>
-/// One connection each. With several the kernel gives one up that does not answer for half a minute, as when a template's own server is away;
-/// with one it waits. When the server is gone, requests wait until it is connected again, and are sent once more.
+/// Each has a single connection. With several, the kernel drops one that is silent for 30 s, as when a template's source is down; with one,
+/// it waits. If the server exits, requests wait for a reconnection and are then resent.
 /// </remarks>
 static class NbdDevices
 {
-    /// <summary>"For ever" would be an error at once.</summary>
+    /// <summary>
+    /// The dead connection timeout. It is ten years because there is no value for "forever": 0 fails requests immediately.
+    /// </summary>
     const ulong PatienceSeconds = 10UL * 365 * 24 * 3600;
 
     const ulong HasFlags = 1, ReadOnly = 2;
 
-    /// <summary>As small as any disk's, so that guests see the same sectors when they do not read from it any more.</summary>
+    /// <summary>
+    /// The smallest sector size, so that a guest's sector size does not change when its disk is unlinked from the template.
+    /// </summary>
     const ulong BlockBytes = 512;
 
-    /// <summary>How often a request that was under way when the server ended is looked at.</summary>
+    /// <summary>How often the kernel rechecks a request that was in flight when the server exited.</summary>
     const string LookMilliseconds = "5000";
 
-    /// <summary>A server that was killed is there again: its clients go on.</summary>
+    /// <summary>Reconnects the socket's device, if it has one, after a restart of the server.</summary>
     public static async Task ReconnectAsync(string socketPath, string export, CancellationToken stop)
     {
         if (Find(socketPath) is not null)
@@ -33,11 +39,11 @@ static class NbdDevices
         }
     }
 
-    /// <summary>Connects a device, or the one of this socket again if its server has ended since.</summary>
-    /// <param name="socketPath">The kernel keeps it as the device's name.</param>
+    /// <summary>Connects a new device to the socket, or reconnects its existing device if that has lost its connection.</summary>
+    /// <param name="socketPath">The socket, whose path the kernel stores as the device's backend identifier.</param>
     /// <returns>Its device number, <c>MAJOR:MINOR</c>.</returns>
-    /// <exception cref="Refusal">This kernel has no NBD client, or refused.</exception>
-    /// <exception cref="IOException">Nobody answers at the socket.</exception>
+    /// <exception cref="Refusal">The kernel has no NBD client, or rejected the request.</exception>
+    /// <exception cref="IOException">No server is listening on the socket.</exception>
     public static async Task<string> ConnectAsync(string socketPath, string export, CancellationToken stop)
     {
         var family = await FamilyAsync();
@@ -46,7 +52,7 @@ static class NbdDevices
         try
         {
             await socket.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), stop);
-            // It must not say goodbye when it is disposed: the kernel goes on where it ends.
+            // Disposing of the stream must not shut the socket down, because the kernel takes it over after the handshake.
             await using var stream = new NetworkStream(socket, ownsSocket: false);
             size = (await NbdGreeting.NegotiateAsync(stream, export, withMap: false, stop)).SizeBytes;
         }
@@ -57,7 +63,7 @@ static class NbdDevices
         var connection = NbdNetlink.Connection((int)socket.Handle);
         if (Find(socketPath) is { } there)
         {
-            // The kernel takes the connection only where it has lost one.
+            // The kernel uses the new connection only if the old one is dead.
             var (refused, _) = NbdNetlink.Ask(family, NbdNetlink.Reconfigure, [.. NbdNetlink.Number(NbdNetlink.Index, (uint)there), .. NbdNetlink.Text(NbdNetlink.Backend, socketPath), .. connection]);
             if (refused == 0)
             {
@@ -65,7 +71,7 @@ static class NbdDevices
             }
             throw Refusal.Unavailable($"cannot reconnect {PathOf(there)}: {Errno.Text(refused)}. See the kernel log.");
         }
-        // Without a number the kernel chooses a free one, or makes one: two who ask at once get two.
+        // Without an index, the kernel picks or creates a free device, so concurrent callers do not collide.
         var (errno, answer) = NbdNetlink.Ask(
             family, NbdNetlink.Connect,
             [
@@ -83,7 +89,7 @@ static class NbdDevices
         return NumberOf(index);
     }
 
-    /// <summary>Nobody must have it open.</summary>
+    /// <summary>Disconnects the socket's device, which must not be open.</summary>
     public static async Task DisconnectAsync(string socketPath)
     {
         if (Find(socketPath) is { } index && NbdNetlink.Ask(await FamilyAsync(), NbdNetlink.Disconnect, NbdNetlink.Number(NbdNetlink.Index, (uint)index)).Errno is var errno and not 0)
@@ -92,7 +98,7 @@ static class NbdDevices
         }
     }
 
-    /// <summary>Sockets in a folder that devices of this host read from, and whether a map lies above each.</summary>
+    /// <summary>Lists the sockets in a directory that have an NBD device, and whether a map uses that device.</summary>
     public static IReadOnlyList<(string SocketPath, bool IsUsed)> List(string folder) =>
     [
         .. Directory.EnumerateDirectories("/sys/block", "nbd*").Select(place => (SocketPath: SocketOf(place), IsUsed: Directory.EnumerateFileSystemEntries($"{place}/holders").Any()))
@@ -115,7 +121,7 @@ static class NbdDevices
         return null;
     }
 
-    /// <returns>Null: it is free, or somebody else's.</returns>
+    /// <returns>The device's backend identifier; null if it has none.</returns>
     static string? SocketOf(string place)
     {
         try

@@ -4,7 +4,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 
-/// <summary>What the kernel's NBD client is told, and what it answers: messages of generic netlink.</summary>
+/// <summary>Generic netlink messages for configuring the kernel's NBD client.</summary>
 /// <remarks><code>
 /// message     0 u32 length   4 u16 type (the family)   6 u16 flags   8 u32 number   12 u32 port   16 u8 command   17 u8 version   20 attributes
 /// attribute   0 u16 length, these four bytes included   2 u16 type   4 value, zeros up to a multiple of 4
@@ -19,11 +19,11 @@ static unsafe class NbdNetlink
     const ushort Error = 2, Controller = 16, NLM_F_REQUEST = 1, NLM_F_ACK = 4, FamilyId = 1, FamilyName = 2, SocketItem = 1, SocketDescriptor = 1;
     const byte GetFamily = 3, Version = 1;
 
-    /// <returns>Null: this kernel has no NBD client, or not yet.</returns>
+    /// <returns>Null if the kernel has no NBD client or its module is not loaded.</returns>
     public static ushort? FindFamily() =>
         Ask(Controller, GetFamily, Text(FamilyName, "nbd"), FamilyId) is (0, { Length: >= 2 } id) ? MemoryMarshal.Read<ushort>(id) : null;
 
-    /// <param name="wanted">The attribute of the answer that is returned; 0: none.</param>
+    /// <param name="wanted">The reply attribute to return; 0 for none.</param>
     public static (int Errno, byte[]? Value) Ask(ushort family, byte command, byte[] attributes, ushort wanted = 0)
     {
         var message = new byte[HeaderBytes + attributes.Length];
@@ -41,7 +41,7 @@ static unsafe class NbdNetlink
         {
             fixed (byte* start = message)
             {
-                // The kernel has done it when the request is written, and answers at once.
+                // The kernel handles the request during the write, so the reply is ready immediately.
                 return Libc.write(socket, start, (nuint)message.Length) < 0 ? (Marshal.GetLastPInvokeError(), null) : Read(socket, wanted);
             }
         }
@@ -67,7 +67,7 @@ static unsafe class NbdNetlink
 
     public static byte[] Text(ushort type, string value) => Attribute(type, Encoding.UTF8.GetBytes(value + '\0'));
 
-    /// <summary>A connection that this process has open; the kernel keeps it.</summary>
+    /// <summary>The attribute that passes a connected socket to the kernel, which keeps its own reference.</summary>
     public static byte[] Connection(int descriptor) => Attribute(Sockets, Attribute(SocketItem, Number(SocketDescriptor, (uint)descriptor)));
 
     static byte[] Attribute(ushort type, byte[] value)

@@ -3,13 +3,13 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
 
-/// <summary>Makes what a volume reads from its template its own, by writing it where it was read.</summary>
+/// <summary>Copies a template's data into a linked volume, by reading each unallocated chunk and writing it back.</summary>
 static class TemplateCopy
 {
     const int StepBytes = 4 << 20;
 
-    /// <param name="path">Of the map through which the template is seen.</param>
-    /// <param name="own">What the volume has already; all else is looked at.</param>
+    /// <param name="path">The linked volume's device, through which the template is visible.</param>
+    /// <param name="own">The volume's own allocation. Only its unallocated runs are copied.</param>
     public static async Task WriteAsync(string path, long sizeBytes, long chunkBytes, IReadOnlyList<ChangedRun> own, IProgress<double> progress, CancellationToken stop)
     {
         using var device = DirectBlockDevice.Open(path, minimumBytes: sizeBytes);
@@ -23,7 +23,7 @@ static class TemplateCopy
                 stop.ThrowIfCancellationRequested();
                 var piece = memory.Memory[..(int)Math.Min(step, run.Start + run.Length - at)];
                 await lane.ReadAsync(at, piece);
-                // Zeros are what a volume reads without a template, too.
+                // Skip zero chunks, which read the same without the template.
                 foreach (var (offset, data) in ZeroRuns.Data(piece, at, (int)chunkBytes))
                 {
                     await lane.WriteAsync(offset, data);

@@ -3,9 +3,12 @@ using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>What a process that serves a template is to do, in a file: an address may have a password, and everybody sees the words of a command.</summary>
-/// <param name="Cache">The file that keeps what was read.</param>
-/// <param name="Socket">Where it is served.</param>
+/// <summary>
+/// The parameters of a template cache process. They are passed in a file, because the URL may contain a password and any user can read a
+/// command line.
+/// </summary>
+/// <param name="Cache">The path of the cache file.</param>
+/// <param name="Socket">The NBD socket on which the template is served.</param>
 sealed record CacheOrder(Guid Template, TemplateOrigin From, string Cache, string Socket)
 {
     static readonly JsonSerializerOptions options = new(JsonSerializerDefaults.Web)
@@ -17,7 +20,7 @@ sealed record CacheOrder(Guid Template, TemplateOrigin From, string Cache, strin
     public void Write(string path) =>
         FileReplacement.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, options), UnixFileMode.UserRead | UnixFileMode.UserWrite, replace: true);
 
-    /// <exception cref="Refusal">It is not there, or no order.</exception>
+    /// <exception cref="Refusal">The file is missing or invalid.</exception>
     public static CacheOrder Read(string path)
     {
         try

@@ -2,17 +2,25 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>Starts a process for each template in use, and finds it again: guests read from it for longer than a node or a command lives.</summary>
-/// <param name="program">This program.</param>
-/// <param name="kept">Where what was read is kept: not in memory, and not in a pool whose volumes read from it, which could not be changed then.</param>
-/// <param name="sockets">Gone with a reboot, as the processes are.</param>
+/// <summary>
+/// Starts and finds one cache process per template in use. It is a separate process because guests outlive nodes and commands.
+/// </summary>
+/// <param name="program">The path of the spm executable.</param>
+/// <param name="kept">
+/// The directory of the cache files. It must not be in memory, or on the thin pool whose volumes read from it, which would block changes to
+/// that pool.
+/// </param>
+/// <param name="sockets">The directory of the sockets, which must not survive a reboot.</param>
 sealed class CacheProcesses(string program, string kept, string sockets) : ITemplateServers
 {
     public const string UsualKept = "/var/lib/spm/templates", UsualSockets = "/run/spm/templates";
 
     const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>One that was killed, or ran out of memory, comes back: guests wait for it. One that was told to end does not.</summary>
+    /// <summary>
+    /// The supervisor script. It restarts a process that was killed by a signal other than SIGTERM, as by the OOM killer, because guests
+    /// are waiting for it.
+    /// </summary>
     const string Keeper = "while :; do \"$0\" template serve \"$1\"; code=$?; [ $code -gt 128 ] && [ $code -ne 143 ] || exit $code; sleep 0.2; done";
 
     static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(20);
@@ -30,7 +38,7 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
         {
             if (IsHeld(KeeperOf(template.Uuid)))
             {
-                // It has just been started, or is coming back.
+                // The process is starting or restarting.
                 await Task.Delay(LookInterval, stop);
                 continue;
             }
@@ -55,7 +63,8 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
     {
         var (held, owner) = (KeeperOf(template), CacheServer.OwnerOf(CacheOf(template)));
         ProcessIdentity? told = null;
-        // Only while one is kept alive: a pid of an earlier boot may be anybody's by now. One that is just coming back says so at once.
+        // Signal only while the supervisor or the signaled process is alive, because a pid from an earlier boot may have been reused.
+        // Reread the pid each time, in case the process has restarted.
         while (IsHeld(held) || told?.IsAlive == true)
         {
             told = File.Exists(owner) && ProcessIdentity.TryParse(await File.ReadAllTextAsync(owner)) is { } process && process.Signal(Native.SIGTERM) ? process : told;
@@ -63,7 +72,7 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
         }
         if (File.Exists(SocketOf(template)))
         {
-            // One that was killed leaves it.
+            // A killed process leaves its socket behind.
             File.Delete(SocketOf(template));
         }
     }
@@ -81,7 +90,7 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
 
     string CacheOf(Guid template) => $"{kept}/{template}.cache";
 
-    /// <summary>Held by who starts it again, for as long as it is to be there.</summary>
+    /// <summary>The lock file that is held while the supervisor runs.</summary>
     string KeeperOf(Guid template) => $"{kept}/{template}.keeper";
 
     string OrderOf(Guid template) => $"{kept}/{template}.json";
@@ -116,10 +125,10 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
         }
     }
 
-    /// <returns>Why it did not come up; null when it answers.</returns>
+    /// <returns>Why the process failed to start; null once it is ready.</returns>
     async Task<string?> StartAsync(Guid template, CancellationToken stop)
     {
-        // A session of its own: what ends the caller, or its terminal, does not end it.
+        // Use a new session, so that the process survives the caller and its terminal.
         using var process = ProcessRunner.Start(
             ["setsid", "flock", "-o", "-w", "2", KeeperOf(template), "sh", "-c", Keeper, program, OrderOf(template)],
             why => $"setsid cannot be started ({why}): install util-linux.", "/");

@@ -3,17 +3,17 @@ using OvirtSpm.DataPath;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>The life of a process that serves one template to all volumes of this host that are linked to it.</summary>
+/// <summary>The main routine of the process that serves one template to all linked volumes on this host.</summary>
 static class CacheServer
 {
-    /// <summary>Held while it lives.</summary>
+    /// <summary>The lock file that the process holds while it runs.</summary>
     public static string LockOf(string cache) => cache + ".lock";
 
-    /// <summary>Says who holds the lock, which nobody else can read meanwhile.</summary>
+    /// <summary>The file that identifies the process. It is separate because other processes cannot read a held lock file.</summary>
     public static string OwnerOf(string cache) => cache + ".owner";
 
-    /// <param name="ready">Called when it answers.</param>
-    /// <exception cref="Refusal">Another one serves it, or there is neither the template nor anything that was read of it.</exception>
+    /// <param name="ready">Called once the socket accepts connections.</param>
+    /// <exception cref="Refusal">Another process serves the template, or its source is unavailable and there is no cache file.</exception>
     public static async Task RunAsync(CacheOrder order, ITemplateSources sources, IVolumeServer server, TimeProvider clock, ILogger log, Func<Task> ready, CancellationToken stop)
     {
         using var alone = await LockAsync(order, stop);
@@ -30,7 +30,7 @@ static class CacheServer
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // What was read is worth the moment that it takes.
+            // Record the fetched pieces before exiting, so that they need not be fetched again.
             await file.WhenMarkedAsync();
         }
     }
@@ -47,7 +47,7 @@ static class CacheServer
             }
             catch (IOException) when (tries > 0)
             {
-                // Whoever looks whether it is held has it for an instant.
+                // Retry, because a process that tests the lock holds it briefly.
                 await Task.Delay(TimeSpan.FromMilliseconds(50), stop);
             }
             catch (IOException)

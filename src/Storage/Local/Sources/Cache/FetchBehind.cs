@@ -2,8 +2,11 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>Fetches what no guest has read, until all of a template is here and its source is not needed any more.</summary>
-/// <remarks>One piece at a time, only while no guest waits for one, and with as long a pause as each took: most of the line stays free.</remarks>
+/// <summary>Fetches the rest of a template in the background, until its source is not needed.</summary>
+/// <remarks>
+/// To leave bandwidth free, it fetches one piece at a time, only while no guest waits for one, and then pauses for as long as the fetch
+/// took.
+/// </remarks>
 sealed class FetchBehind(TemplateCache cache, PieceFile file, PieceSource source, TimeProvider clock, ILogger log)
 {
     static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
@@ -33,11 +36,11 @@ sealed class FetchBehind(TemplateCache cache, PieceFile file, PieceSource source
                 }
                 catch (Exception failed) when (failed is Refusal or IOException)
                 {
-                    // The next one then: this place alone may be bad.
+                    // Continue with the next piece, because only this one may be unreadable.
                     await Task.Delay(RetryInterval, clock, stop);
                 }
             }
-            // A disk that did not take a piece after all makes it one that is missing.
+            // Wait for the flush: if it fails, its pieces count as missing again.
             await file.WhenMarkedAsync();
         }
         await source.DisposeAsync();
@@ -45,7 +48,7 @@ sealed class FetchBehind(TemplateCache cache, PieceFile file, PieceSource source
             file.Template, SizeText.Format(file.SizeBytes));
     }
 
-    /// <summary>Pieces of which nothing has to be read; whole ones only, and behind the disk's own end there are zeros.</summary>
+    /// <summary>The missing pieces that contain no data, and so need not be fetched.</summary>
     IEnumerable<int> Empty(IReadOnlyList<DiskRun> runs)
     {
         var hasData = new bool[file.Pieces];

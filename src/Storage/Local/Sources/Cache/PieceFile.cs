@@ -5,13 +5,16 @@ using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>What is here of a template until now, in one sparse file.</summary>
-/// <remarks><code>
-///    0 8B "SPMCACHE"   8 u32 version   12 u32 bytes of a piece   16 u64 bytes of the template   24 u64 where they begin
-///   32 16B the template's uuid   48 u16 bytes of its edition   50 the edition, UTF-8   4092 u32 CRC-32C of all before
-/// 4096 a byte for each piece: 0 not here   1 here   2 here, and nothing but zeros
-/// then, at a whole piece, the template's own bytes
-/// </code>Little-endian. Killed or cut off at any moment, it never names a piece that is not whole on the disk.</remarks>
+/// <summary>A sparse file that caches the fetched pieces of a template.</summary>
+/// <remarks>
+/// <code>
+///    0 8B "SPMCACHE"   8 u32 version   12 u32 piece size   16 u64 template size   24 u64 data offset
+///   32 16B template UUID   48 u16 edition length   50 edition, UTF-8   4092 u32 CRC-32C of the preceding bytes
+/// 4096 one state byte per piece: 0 missing, 1 data, 2 all zeros
+/// then the template's data, aligned to the piece size
+/// </code>
+/// All values are little-endian. A piece is marked present only after its data is durable, so the file is consistent after any crash.
+/// </remarks>
 sealed class PieceFile : IDisposable
 {
     public const int PieceBytes = 1 << 20;
@@ -39,18 +42,18 @@ sealed class PieceFile : IDisposable
 
     public long SizeBytes { get; }
 
-    /// <summary>Of the content that the pieces are of; null where its source cannot tell one from another.</summary>
+    /// <summary>Identifies the version of the cached contents; null if the source provides no version.</summary>
     public string? Edition { get; }
 
     public int Pieces => states.Length;
 
-    /// <summary>Pieces that are not here yet.</summary>
+    /// <summary>The number of pieces that have not been fetched.</summary>
     public int Missing => Volatile.Read(ref missing);
 
-    /// <summary>Told when the disk below did not take what it was given.</summary>
+    /// <summary>Called when flushing the cache file or recording a piece fails.</summary>
     public required Action<Exception> Failed { get; init; }
 
-    /// <summary>Makes a new one, without a piece. It has its name only when it is whole.</summary>
+    /// <summary>Creates an empty cache file atomically.</summary>
     public static void Create(string path, Guid template, long sizeBytes, string? edition)
     {
         var count = (int)((sizeBytes + PieceBytes - 1) / PieceBytes);
@@ -69,7 +72,7 @@ sealed class PieceFile : IDisposable
         File.Delete(draft);
         using (var made = new FileStream(draft, new FileStreamOptions
         {
-            // A template may hold what not every user of this host may read.
+            // Keep the file private, because a template may contain confidential data.
             Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         }))
         {
@@ -80,7 +83,7 @@ sealed class PieceFile : IDisposable
         File.Move(draft, path, overwrite: true);
     }
 
-    /// <returns>Null when there is none, or it is damaged: what it had has to be fetched again.</returns>
+    /// <returns>Null if the file is missing or damaged, in which case the template must be fetched again.</returns>
     public static PieceFile? TryOpen(string path, Action<Exception> failed)
     {
         SafeFileHandle file;
@@ -115,10 +118,10 @@ sealed class PieceFile : IDisposable
 
     public PieceState StateOf(int piece) => (PieceState)Volatile.Read(ref states[piece]);
 
-    /// <summary>Of a template's last piece less than the others have.</summary>
+    /// <summary>The size of a piece; the last one may be shorter.</summary>
     public int LengthOf(int piece) => (int)Math.Min(PieceBytes, SizeBytes - (piece * (long)PieceBytes));
 
-    /// <summary>Of a piece that is here.</summary>
+    /// <summary>Reads from a piece that has been fetched.</summary>
     public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
         for (var done = 0; done < buffer.Length;)
@@ -128,8 +131,8 @@ sealed class PieceFile : IDisposable
         }
     }
 
-    /// <summary>From now on it is read from here. Whoever waits for the disk is not the one who calls this.</summary>
-    /// <exception cref="IOException">There is no room for it.</exception>
+    /// <summary>Stores a piece. It is readable on return, and is made durable in the background.</summary>
+    /// <exception cref="IOException">The write failed, as on a full file system.</exception>
     public async Task KeepAsync(int piece, ReadOnlyMemory<byte> content)
     {
         var isZero = content.Span.IndexOfAnyExcept((byte)0) < 0;
@@ -141,7 +144,7 @@ sealed class PieceFile : IDisposable
         Mark([piece]);
     }
 
-    /// <summary>Pieces that were found to be zeros without being read.</summary>
+    /// <summary>Records pieces that are known to be zeros without fetching them.</summary>
     public void KeepZeros(IReadOnlyList<int> pieces)
     {
         foreach (var piece in pieces)
@@ -151,7 +154,7 @@ sealed class PieceFile : IDisposable
         Mark(pieces);
     }
 
-    /// <summary>All that is here until now is named on the disk, too.</summary>
+    /// <summary>Completes when the pieces stored so far have been flushed and recorded in the file, or that has failed.</summary>
     public Task WhenMarkedAsync()
     {
         lock (gate)
@@ -183,7 +186,7 @@ sealed class PieceFile : IDisposable
         }
     }
 
-    /// <summary>Pieces reach the disk before their names do. Those that come while the disk is busy share the next turn.</summary>
+    /// <summary>Flushes the data before it writes the state bytes. Pieces that arrive during a flush share the next one.</summary>
     void MarkAll()
     {
         while (true)
@@ -195,7 +198,7 @@ sealed class PieceFile : IDisposable
             }
             try
             {
-                // Also makes the names of the batch before durable.
+                // This also makes the previous batch's state bytes durable.
                 RandomAccess.FlushToDisk(file);
                 foreach (var piece in batch)
                 {
@@ -204,7 +207,7 @@ sealed class PieceFile : IDisposable
             }
             catch (IOException failed)
             {
-                // What the disk refused may be gone from memory, too: it is fetched again.
+                // After a failed flush, the kernel may have dropped the data, so fetch these pieces again.
                 batch.ForEach(piece => Set(piece, PieceState.Missing));
                 Failed(failed);
             }
@@ -220,7 +223,7 @@ sealed class PieceFile : IDisposable
     }
 }
 
-/// <summary>Stored: a number keeps its meaning for ever.</summary>
+/// <summary>These values are stored in the cache file and must not change.</summary>
 enum PieceState : byte
 {
     Missing = 0,

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>The template where it comes from: opened when somebody needs it, and again after it failed.</summary>
-/// <param name="edition">What is here already is of this one; null: anything goes.</param>
+/// <summary>The connection to a template's source. It is opened on demand, and reopened after a failure.</summary>
+/// <param name="edition">Returns the version of the cached pieces, which the source must match; null accepts any version.</param>
 sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Func<string?> edition, TimeProvider clock) : IAsyncDisposable
 {
-    /// <summary>A server that is gone is not asked by every request that a guest has waiting.</summary>
+    /// <summary>How long a failure to connect is cached, so that each queued guest request does not retry an unreachable server.</summary>
     static readonly TimeSpan OpenInterval = TimeSpan.FromSeconds(1);
 
     readonly SemaphoreSlim turn = new(1);
     Opened? current;
     (long At, Refusal Why)? refused;
 
-    /// <exception cref="Refusal">It cannot be reached, cannot be read there, or is another one by now.</exception>
+    /// <exception cref="Refusal">The source is unreachable or unreadable, or its contents have changed.</exception>
     public async Task<T> AskAsync<T>(Func<ITemplatePieces, CancellationToken, Task<T>> ask, CancellationToken stop)
     {
         var opened = await TakeAsync(stop);
@@ -22,7 +22,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         }
         catch (Exception failed) when (failed is Refusal or IOException)
         {
-            // The connection may be gone: whoever asks next begins anew, those who still wait for answers get them.
+            // The connection may be broken. New requests reconnect, while those in flight finish on the old one.
             isOver = true;
             throw failed as Refusal ?? Refusal.Unavailable(failed.Message);
         }
@@ -32,7 +32,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         }
     }
 
-    /// <summary>It is not needed for now.</summary>
+    /// <summary>Closes the connection. A later request reopens it.</summary>
     public async ValueTask DisposeAsync()
     {
         await turn.WaitAsync();
@@ -98,7 +98,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         }
     }
 
-    /// <summary>Closed when it is over and the last who asked it has gone.</summary>
+    /// <summary>A reference-counted connection, which closes once it is retired and its last request has finished.</summary>
     sealed class Opened(ITemplateSource source, ITemplatePieces pieces)
     {
         readonly Lock gate = new();
@@ -107,7 +107,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
 
         public ITemplatePieces Pieces => pieces;
 
-        /// <returns>False: nobody begins to ask it any more.</returns>
+        /// <returns>False if the connection is retired and accepts no new requests.</returns>
         public bool TryEnter()
         {
             lock (gate)

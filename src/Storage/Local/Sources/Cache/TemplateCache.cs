@@ -3,11 +3,13 @@ using OvirtSpm.DataPath.Nbd;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
-/// <summary>A template as a disk that can be used at once: what is not here yet is fetched when it is read, once for all who read it.</summary>
-/// <remarks>The template never changes, so no write of a guest can race with what is fetched; guests' own writes lie in the volumes above.</remarks>
+/// <summary>
+/// Exports a template before it has been fetched. A missing piece is fetched when it is first read, once for all readers.
+/// </summary>
+/// <remarks>The template is immutable, so no guest write can race with a fetch; guests write to the linked volumes.</remarks>
 sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : INbdExport
 {
-    /// <summary>Bounds what is in memory.</summary>
+    /// <summary>The maximum number of concurrent fetches, which bounds memory use.</summary>
     const int FetchesMax = 8;
 
     readonly SemaphoreSlim room = new(FetchesMax);
@@ -21,7 +23,9 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
 
     public long SizeBytes => file.SizeBytes;
 
-    /// <summary>The smallest, so that a guest's disk keeps its sectors when it no longer needs the template.</summary>
+    /// <summary>
+    /// The smallest sector size, so that a guest's sector size does not change when its disk is unlinked from the template.
+    /// </summary>
     public int SectorSize => 512;
 
     public bool ReadOnly => true;
@@ -86,9 +90,9 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
         return extents;
     }
 
-    /// <summary>For whoever fetches what nobody has asked for: it is here, and on its way to the disk.</summary>
-    /// <exception cref="Refusal">It could not be read.</exception>
-    /// <exception cref="IOException">There is no room for it.</exception>
+    /// <summary>Prefetches a piece. On return it is in the cache file, but not yet durable.</summary>
+    /// <exception cref="Refusal">The source could not be read.</exception>
+    /// <exception cref="IOException">The cache file could not be written.</exception>
     public async Task FetchAsync(int piece)
     {
         if (file.StateOf(piece) == PieceState.Missing)
@@ -97,7 +101,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
         }
     }
 
-    /// <summary>No guest waits for a piece.</summary>
+    /// <summary>Completes when no guest is waiting for a fetch.</summary>
     public Task WhenQuietAsync()
     {
         lock (gate)
@@ -121,7 +125,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
                 }
                 catch (IOException failed)
                 {
-                    // The local disk has lost it; where it came from may still have it.
+                    // The cached copy is unreadable; fall back to the source.
                     Tell(failed.Message);
                     return false;
                 }
@@ -151,7 +155,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
         {
             var content = new byte[file.LengthOf(piece)];
             var offset = piece * (long)PieceFile.PieceBytes;
-            // An earlier one may have ended since its reader looked.
+            // Another fetch may have completed since the reader checked.
             if (!await TryReadHereAsync(piece, offset, content))
             {
                 await source.AskAsync(async (pieces, stop) =>
@@ -159,7 +163,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
                     await pieces.ReadAsync(offset, content, stop);
                     return true;
                 }, CancellationToken.None);
-                // Guests do not wait for this host's disk.
+                // Answer the guests before writing to the cache file.
                 fetch.Arrived(content);
                 await file.KeepAsync(piece, content);
             }
@@ -168,9 +172,9 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
         }
         catch (Exception failed)
         {
-            // First: who reads it when this is known begins anew.
+            // Remove the fetch before reporting its failure, so that a retry starts a new one.
             End(piece);
-            // Also when only this host's disk did not take it: it is fetched again for each who reads it.
+            // Log a failed cache write, too: the piece is then fetched again for every read.
             Tell(failed.Message);
             fetch.Failed(failed as Refusal ?? Refusal.Unavailable(failed.Message));
             throw;
@@ -211,7 +215,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
         }
     }
 
-    /// <summary>Every request that a guest has waiting fails with the same words: once is enough.</summary>
+    /// <summary>Logs a problem unless it repeats the last one, because all of a guest's pending reads fail with the same message.</summary>
     void Tell(string problem)
     {
         if (Interlocked.Exchange(ref told, problem) != problem)
@@ -227,7 +231,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
         return completed;
     }
 
-    /// <summary>One piece on its way. Whoever stops waiting leaves the others what they wait for.</summary>
+    /// <summary>A fetch in progress. A reader that stops waiting does not cancel it for the others.</summary>
     sealed class Fetch
     {
         readonly TaskCompletionSource<byte[]> content = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,19 +2,19 @@ using System.Formats.Tar;
 
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
-/// <summary>Reads an archive once, and gives tar each file of it that the rules allow.</summary>
+/// <summary>Streams an archive to tar, checking each entry against the rules first.</summary>
 /// <remarks>
-/// .NET's <see cref="TarReader"/> fails on a newline in an attribute and on ids above 2^31, which root file systems have.
-/// Whatever tar could read differently than this class is refused: a file that only tar saw would escape the rules.
+/// .NET's <see cref="TarReader"/> is not used because it fails on a newline in an attribute and on ids above 2^31, which occur in root file
+/// systems. Input that tar could parse differently from this class is rejected, because an entry that only tar saw would escape the rules.
 /// </remarks>
 static class ArchiveCopy
 {
-    /// <summary>A name, or all extended attributes of one file.</summary>
+    /// <summary>The size limit for a long name, or for all extended attributes of one file.</summary>
     const int LongestExtension = 4 << 20;
 
-    /// <returns>A clause about the archive: why it is not taken; null when all of it went to tar.</returns>
-    /// <exception cref="IOException">Nothing comes any more, or tar takes nothing.</exception>
-    /// <exception cref="InvalidDataException">It is no archive, or a damaged one.</exception>
+    /// <returns>Why the archive is rejected, as a clause for a message; null if it was accepted and passed to tar.</returns>
+    /// <exception cref="IOException">The input ended early, or tar stopped reading.</exception>
+    /// <exception cref="InvalidDataException">The input is not a tar archive, or is damaged.</exception>
     public static async Task<string?> RunAsync(ArchivePipe archive, TreeRules rules, CancellationToken stop)
     {
         // The headers that describe the next file. Tar gets them when that file has been checked.

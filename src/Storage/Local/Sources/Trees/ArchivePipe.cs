@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
-/// <summary>The way of an archive to tar. Remembers which of the two ends has failed.</summary>
+/// <summary>Passes an archive to tar, and records which end of the pipe has failed.</summary>
 sealed class ArchivePipe(Stream from, Stream tar)
 {
     readonly byte[] buffer = new byte[1 << 20];
@@ -8,7 +8,7 @@ sealed class ArchivePipe(Stream from, Stream tar)
     /// <summary>The archive ended too early.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>Tar takes no more.</summary>
+    /// <summary>Tar has stopped reading its input.</summary>
     public bool IsRefused { get; private set; }
 
     public async Task<byte[]> ReadAsync(int count, CancellationToken stop)

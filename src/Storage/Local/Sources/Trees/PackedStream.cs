@@ -2,8 +2,8 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
-/// <summary>An archive as it lies there, from its first byte to its last; tells how much of it was read.</summary>
-/// <param name="shown">Its address, for people.</param>
+/// <summary>Reads an archive file sequentially, without decompressing it, and reports progress.</summary>
+/// <param name="shown">The address without passwords, for messages.</param>
 sealed class PackedStream(IImageFile file, string shown, IProgress<double> progress) : ForwardStream
 {
     long at;

@@ -32,12 +32,14 @@ sealed class PaxRecords
 
     public IEnumerable<string> Keys => values.Keys;
 
-    /// <exception cref="InvalidDataException">It is no number.</exception>
+    /// <exception cref="InvalidDataException">The size is not a valid number.</exception>
     public long? Size => Text("size") is not { } digits ? null
         : long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var size) && size < 1L << 62 ? size
         : throw new InvalidDataException("the size in an extended header is not a number");
 
-    /// <exception cref="InvalidDataException">Versions of tar differ in what they make of the value.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The value is empty or contains a NUL, which versions of tar interpret differently.
+    /// </exception>
     public string? Text(string key) => !values.TryGetValue(key, out var value) ? null
         : value.Length > 0 && !value.Contains((byte)0) ? Encoding.UTF8.GetString(value)
         : throw new InvalidDataException($"the {key} in an extended header is empty or contains a NUL");

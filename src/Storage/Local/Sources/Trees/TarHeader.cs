@@ -30,14 +30,14 @@ sealed class TarHeader(byte[] block)
 
     public string Link => Text(block.AsSpan(157, 100));
 
-    /// <exception cref="InvalidDataException">It is no number.</exception>
+    /// <exception cref="InvalidDataException">The size is not a valid number.</exception>
     public long Size => block.AsSpan(SizeAt, SizeBytes) is [0x80, 0, 0, 0, < 0x40, ..] binary
         ? System.Buffers.Binary.BinaryPrimitives.ReadInt64BigEndian(binary[4..])
         : Octal(block.AsSpan(SizeAt, SizeBytes)) ?? throw new InvalidDataException("the size in a header is not a number");
 
     public static long Padded(long size) => (size + Bytes - 1) / Bytes * Bytes;
 
-    /// <summary>Up to the first NUL.</summary>
+    /// <summary>Decodes a field up to its first NUL.</summary>
     public static string Text(ReadOnlySpan<byte> bytes) =>
         Encoding.UTF8.GetString(bytes.IndexOf((byte)0) is >= 0 and var end ? bytes[..end] : bytes);
 
@@ -49,7 +49,7 @@ sealed class TarHeader(byte[] block)
         return new TarHeader(next);
     }
 
-    /// <summary>With blanks in the place of the checksum.</summary>
+    /// <summary>Computes the header checksum, counting the checksum field as spaces.</summary>
     static int Sum(byte[] header)
     {
         var sum = SumBytes * ' ';

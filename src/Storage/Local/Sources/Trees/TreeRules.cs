@@ -2,20 +2,22 @@ using System.Formats.Tar;
 
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
-/// <param name="Name">As tar creates it.</param>
-/// <param name="StoredName">In its header; another one for a sparse file.</param>
+/// <param name="Name">The path that tar creates.</param>
+/// <param name="StoredName">The path in the header, which differs for a sparse file.</param>
 sealed record TreeEntry(TarEntryType Type, string Name, string StoredName, string LinkName);
 
-/// <summary>What a container's root file system may have in it, and must have.</summary>
+/// <summary>Validates the entries of a container's root file system archive.</summary>
 sealed class TreeRules(bool allowDevices)
 {
-    /// <summary>Where <c>sbin</c> and <c>bin</c> are links into <c>usr</c>, the archive has the files there.</summary>
+    /// <summary>
+    /// A root file system must contain one of these. They are under <c>usr</c> if <c>sbin</c> and <c>bin</c> are symbolic links.
+    /// </summary>
     static readonly string[] beginnings = ["sbin/init", "bin/sh", "usr/bin/sh", "usr/sbin/init"];
 
     bool hasBeginning;
     string? above;
 
-    /// <returns>A clause about the archive: why it is not taken; null when this file may be.</returns>
+    /// <returns>Why the archive is rejected, as a clause for a message; null if the check passes.</returns>
     public string? WhyNot(TreeEntry entry)
     {
         var typed = entry.Name;
@@ -42,7 +44,7 @@ sealed class TreeRules(bool allowDevices)
         };
     }
 
-    /// <summary>Asked when all files were seen.</summary>
+    /// <summary>Checks, after the last entry, that the archive is a root file system.</summary>
     /// <inheritdoc cref="WhyNot"/>
     public string? WhyNoSystem() => hasBeginning ? null
         : "it is not a root file system: it has neither sbin/init nor bin/sh"
@@ -60,14 +62,14 @@ sealed class TreeRules(bool allowDevices)
     static string LeadsOut(string name, TreeEntry entry) =>
         $"its link '{Readable(name)}' points outside the tree, to '{Readable(entry.LinkName)}'";
 
-    /// <returns>Null when it lies elsewhere than below the tree.</returns>
+    /// <returns>The path's components; null if it is absolute or contains "..".</returns>
     static List<string>? PartsOf(string name)
     {
         var parts = name.Split('/').Where(part => part is not ("" or ".")).ToList();
         return name.StartsWith('/') || parts.Contains("..") ? null : parts;
     }
 
-    /// <summary>One that begins with a slash means the container's own root.</summary>
+    /// <summary>Whether a symbolic link's target stays in the tree. An absolute target refers to the container's own root.</summary>
     static bool IsInside(int depth, string goal)
     {
         if (goal.StartsWith('/'))

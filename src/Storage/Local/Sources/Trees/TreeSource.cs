@@ -2,17 +2,17 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Storage.Local.Sources.Trees;
 
-/// <summary>The root file system of a container, from an archive that is read once.</summary>
+/// <summary>Unpacks a container's root file system from an archive, in one pass.</summary>
 /// <remarks>
-/// Tar makes the files, because it knows owners, attributes and links; each of them is judged here before tar hears of it. What unpacks the
-/// stream reads bytes of strangers, so it runs as the user who owns nothing.
+/// Tar creates the files, because it handles owners, attributes and links; each entry is validated before tar receives it. The decompressor
+/// parses untrusted input, so it runs as an unprivileged user.
 /// </remarks>
-/// <param name="shown">The archive's address, for people.</param>
+/// <param name="shown">The archive's address without passwords, for messages.</param>
 sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimeProvider clock) : ITemplateSource
 {
     const int PieceBytes = 1 << 20;
 
-    /// <summary>In tar's words.</summary>
+    /// <summary>The text by which tar reports ENOSPC.</summary>
     const string Full = "No space left on device";
 
     static readonly string[] unpack = ["-x", "-f", "-", "--numeric-owner", "--same-owner", "--preserve-permissions", "--acls", "--xattrs", "--xattrs-include=*"];
@@ -41,14 +41,14 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
         }
         finally
         {
-            // Nobody reads the file any more when it is closed.
+            // Stop all reads before the caller closes the file.
             unpacker?.Kill();
             await Task.WhenAny(feeding);
         }
         await HostTool.RunAsync("coreutils", "sync", "-f", path);
     }
 
-    /// <returns>A clause about the archive: why it is not taken; null when all of it is there.</returns>
+    /// <returns>Why the archive is rejected, as a clause for a message; null if it was unpacked completely.</returns>
     async Task<string?> CopyAsync(Stream from, PipeTool? unpacker, PipeTool tar, Task feeding, CancellationToken stop)
     {
         var archive = new ArchivePipe(from, tar.Input);
@@ -60,7 +60,7 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
             {
                 return why;
             }
-            // Behind the archive's end stands the sum of what was packed.
+            // Read to the end of the stream, so that the decompressor verifies its checksum.
             await from.CopyToAsync(Stream.Null, PieceBytes, stop);
         }
         catch (Exception failed) when (archive.IsRefused || archive.HasEnded || failed is InvalidDataException)
@@ -70,7 +70,7 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
         }
         if (why is null || archive.HasEnded)
         {
-            // What could not be read counts more than what was missing then.
+            // Report a read or decompression error instead of the truncation that it caused.
             await feeding;
             why = unpacker is not null && await unpacker.EndAsync(stop) is { } damage
                 ? $"it is damaged or truncated: {damage}. Copy or download it again" : why;
@@ -93,7 +93,7 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
                 }
                 catch (IOException)
                 {
-                    // It says itself why it takes no more.
+                    // The decompressor has exited and reports its own error.
                     return;
                 }
             }
