@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata;
 
-/// <summary>One physical volume: the whole device, in bytes from its start.</summary>
+/// <summary>Port: I/O on a physical volume's whole device. Offsets are in bytes from its start.</summary>
 /// <remarks>
 /// Offset and length are multiples of <see cref="SectorSize"/>; anything else is refused before it reaches the device.
 /// A write is durable only after a <see cref="FlushAsync"/> that began after it returned.
@@ -13,7 +13,7 @@ public interface IPvArea
 
     long SizeBytes { get; }
 
-    /// <summary>How people call this device, for messages.</summary>
+    /// <summary>The device's name, for messages.</summary>
     string Name { get; }
 
     ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer);
@@ -22,10 +22,10 @@ public interface IPvArea
 
     ValueTask FlushAsync();
 
-    /// <summary>The device makes one write durable by itself (FUA), which is quicker than a flush of all that others have written.</summary>
+    /// <summary>Whether the device supports forced unit access (FUA), which is faster than flushing its whole cache.</summary>
     bool ForcesWrites => false;
 
-    /// <summary>Returns when these bytes are durable. It says nothing of other writes.</summary>
+    /// <summary>Writes durably. Other writes are not necessarily flushed.</summary>
     async ValueTask WriteForcedAsync(long offsetBytes, ReadOnlyMemory<byte> data)
     {
         await WriteAsync(offsetBytes, data);

@@ -1,13 +1,13 @@
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>How one change of a batch ended. Everything but <see cref="Done"/> left the batch as it was.</summary>
+/// <summary>The outcome of one edit of a draft. Only <see cref="Done"/> changes the draft.</summary>
 public abstract record EditOutcome
 {
     private EditOutcome()
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use in messages.</summary>
     public sealed override string ToString() => this switch
     {
         Done => "done",
@@ -19,21 +19,21 @@ public abstract record EditOutcome
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
-    /// <param name="Extents">Extents of the volume after the change; 0 where it has none.</param>
+    /// <param name="Extents">The volume's extent count after the change; 0 if not applicable.</param>
     public sealed record Done(long Extents) : EditOutcome;
 
-    /// <summary>What was asked for is already so; asking twice is harmless.</summary>
-    /// <param name="Extents">Extents the volume has.</param>
+    /// <summary>The requested change is already in effect, as for a repeated request.</summary>
+    /// <param name="Extents">The volume's extent count.</param>
     public sealed record AlreadyThere(long Extents) : EditOutcome;
 
     public sealed record NotFound(string Name) : EditOutcome;
 
-    /// <param name="Name">Name that another volume has.</param>
+    /// <param name="Name">The name that is already in use.</param>
     public sealed record Exists(string Name) : EditOutcome;
 
-    /// <param name="KeptExtents">Free, and kept for others; whoever asks decides for whom.</param>
+    /// <param name="KeptExtents">Additional extents that are free, but reserved by the caller's space policy.</param>
     public sealed record NoSpace(long NeededExtents, long FreeExtents, long KeptExtents = 0) : EditOutcome;
 
-    /// <param name="Reason">What is wrong and what to do, for people.</param>
+    /// <param name="Reason">A message that gives the problem and its remedy.</param>
     public sealed record Refused(string Reason) : EditOutcome;
 }

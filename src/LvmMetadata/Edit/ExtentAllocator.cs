@@ -1,21 +1,20 @@
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Which free extents a volume gets. The same group and request always give the same answer.</summary>
+/// <summary>Chooses the free extents for a volume, deterministically.</summary>
 /// <remarks>
-/// First right behind the volume's last extent, so that the segment just grows and the kernel's table keeps one line;
-/// then, on the emptiest physical volume that can, the smallest run that holds the rest; when none does, the largest runs one after the other. A growing volume that must
-/// jump while there is plenty of room lands in the middle of the largest run: at its front it would stand right behind another
-/// growing volume, and every later extend of either would be one more segment in the text and in the kernel's table: 12,800 extends of ten
-/// volumes leave a text of 5 KB, with pure best fit it was 1.3 MB.
+/// It prefers the extents directly after the volume's last one, which add no segment. Next, it takes the smallest run that holds the rest,
+/// on the emptiest physical volume that has one; failing that, the largest runs in turn. If a growing volume needs a new segment and space
+/// is plentiful, it starts in the middle of a large run. At the start of the run it could block another growing volume, and every later
+/// extend of either would add a segment. 12,800 extends of ten volumes produce a 5 KB text, compared with 1.3 MB for pure best fit.
 /// </remarks>
 internal static class ExtentAllocator
 {
-    /// <summary>"Plenty": so many times what is needed now.</summary>
+    /// <summary>A run counts as plentiful if it has this many times the extents needed.</summary>
     private const long RoomFactor = 16;
 
     /// <param name="growAt">Where the volume's last segment ends; null for a new volume.</param>
-    /// <param name="after">The free space without them.</param>
-    /// <returns>Null when there are not enough.</returns>
+    /// <param name="after">The free space after the allocation.</param>
+    /// <returns>Null if there are not enough free extents.</returns>
     public static List<ExtentRun>? Plan(FreeSpace free, long needed, Placement? growAt, out FreeSpace after)
     {
         after = free;
@@ -40,8 +39,8 @@ internal static class ExtentAllocator
         return runs;
     }
 
-    /// <summary>Exactly there, in one piece.</summary>
-    /// <returns>Null when not all of it is free.</returns>
+    /// <summary>Allocates one contiguous run at the given position.</summary>
+    /// <returns>Null if any of those extents is not allocatable.</returns>
     public static List<ExtentRun>? PlanAt(FreeSpace free, long needed, Placement place, out FreeSpace after)
     {
         after = free;

@@ -3,12 +3,11 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>The extents that nothing uses, as runs; immutable, so drafts share it and a failed change costs nothing.</summary>
+/// <summary>The free extents, as runs. It is immutable, so drafts can share it and a failed edit needs no rollback.</summary>
 /// <remarks>
-/// Two orders of the same runs: by place (for growing and freeing) and, for each physical volume, by size (for best fit). Every
-/// change costs a few steps down a tree, whatever the number of volumes; it is worked out from the text only once, when a text is
-/// read. Among physical volumes the emptiest one gives first, so that they fill evenly and guests' I/O is spread over them.
-/// To keep a disk on one device would need a rule of its own.
+/// The runs are indexed by position (for growing and freeing) and, per physical volume, by size (for best fit), so taking or releasing one
+/// costs logarithmic time. Allocation prefers the emptiest physical volume, which fills the devices evenly and spreads guest I/O; it does
+/// not keep a disk on one device.
 /// </remarks>
 internal sealed class FreeSpace
 {
@@ -35,10 +34,10 @@ internal sealed class FreeSpace
 
     public long AllocatableExtents { get; }
 
-    /// <summary>All runs, those of physical volumes that give none away included.</summary>
+    /// <summary>All free runs, including those on physical volumes that are not allocatable.</summary>
     public IReadOnlyCollection<ExtentRun> Runs => places;
 
-    /// <returns>Null, and why, when two volumes use the same extent or one uses an extent that does not exist.</returns>
+    /// <returns>Null, with the reason in <paramref name="problem"/>, if two volumes share an extent or an extent is out of range.</returns>
     public static FreeSpace? From(ImmutableArray<PhysicalVolume> pvs, List<UsedExtents> used, out string problem)
     {
         used.Sort(static (a, b) => a.PvIndex != b.PvIndex ? a.PvIndex.CompareTo(b.PvIndex) : a.Start.CompareTo(b.Start));
@@ -78,7 +77,7 @@ internal sealed class FreeSpace
         return new FreeSpace(ImmutableSortedSet.CreateRange(ByPlace, runs), givable, allocatable, givable.Sum(pv => pv.Item2));
     }
 
-    /// <summary>The same extents, given away on these physical volumes only. Costs nothing where that is so already.</summary>
+    /// <summary>Returns the same free space with only the given physical volumes allocatable.</summary>
     public FreeSpace Offering(ImmutableArray<bool> may)
     {
         if (may.AsSpan().SequenceEqual(allocatable.AsSpan()))
@@ -97,7 +96,7 @@ internal sealed class FreeSpace
         return new FreeSpace(places, next.ToImmutable(), may, next.Sum(pv => pv.Extents));
     }
 
-    /// <summary>With one more physical volume, all of it free.</summary>
+    /// <summary>Adds an empty physical volume.</summary>
     public FreeSpace WithPhysicalVolume(long extents)
     {
         var run = new ExtentRun(allocatable.Length, 0, extents);
@@ -105,23 +104,23 @@ internal sealed class FreeSpace
             places.Add(run), givable.Add((ImmutableSortedSet.Create(BySize, run), extents)), allocatable.Add(true), AllocatableExtents + extents);
     }
 
-    /// <summary>How many extents from this one on are free and may be given away.</summary>
+    /// <summary>The number of consecutive allocatable extents from this position.</summary>
     public long GivableAt(int pv, long start) =>
         pv >= 0 && pv < allocatable.Length && allocatable[pv] && Containing(pv, start) is { } run ? run.End - start : 0;
 
-    /// <summary>The extents that may be given away, in order, from this one on.</summary>
+    /// <summary>The allocatable runs from this position onward, in order.</summary>
     public IEnumerable<ExtentRun> GivableFrom(int pv, long start) => places
         .Where(run => allocatable[run.PvIndex] && (run.PvIndex > pv || (run.PvIndex == pv && run.End > start)))
         .Select(run => run.PvIndex == pv && run.Start < start ? new ExtentRun(pv, start, run.End - start) : run);
 
-    /// <summary>On the emptiest physical volume that has one: the smallest run that holds so many, the first one among equals.</summary>
-    /// <returns>Null when none does.</returns>
+    /// <summary>The smallest run of at least this length, on the emptiest physical volume that has one. Ties go to the first.</summary>
+    /// <returns>Null if no run is long enough.</returns>
     public ExtentRun? BestFit(long length) => Emptiest(length) is { } pv ? SmallestOf(pv, length) : null;
 
-    /// <summary>On the emptiest physical volume that has a run of so many: its largest one, the first among equals.</summary>
+    /// <summary>The largest run on the emptiest physical volume that has a run of at least this length. Ties go to the first.</summary>
     public ExtentRun? Roomiest(long length) => Emptiest(length) is { } pv ? SmallestOf(pv, givable[pv].Sizes.Max.Length) : null;
 
-    /// <summary>The largest run that may be given away; null when there is none.</summary>
+    /// <summary>The largest allocatable run; null if there is none.</summary>
     public ExtentRun? Largest()
     {
         var longest = 0L;
@@ -132,7 +131,7 @@ internal sealed class FreeSpace
         return longest == 0 ? null : Roomiest(longest);
     }
 
-    /// <exception cref="InvalidOperationException">Not all of them are free.</exception>
+    /// <exception cref="InvalidOperationException">Some of the extents are not free.</exception>
     public FreeSpace Take(ExtentRun taken)
     {
         if (Containing(taken.PvIndex, taken.Start) is not { } run || run.End < taken.End)
@@ -147,7 +146,7 @@ internal sealed class FreeSpace
         return taken.End < run.End ? next.With(new ExtentRun(run.PvIndex, taken.End, run.End - taken.End)) : next;
     }
 
-    /// <exception cref="InvalidOperationException">Some of them are free already.</exception>
+    /// <exception cref="InvalidOperationException">Some of the extents are already free.</exception>
     public FreeSpace Release(ExtentRun freed)
     {
         var next = this;
@@ -196,7 +195,7 @@ internal sealed class FreeSpace
         return best;
     }
 
-    /// <summary>Of its runs that hold so many, the smallest one, the first among equals.</summary>
+    /// <summary>The physical volume's smallest run of at least this length. Ties go to the first.</summary>
     private ExtentRun SmallestOf(int pv, long length)
     {
         var sizes = givable[pv].Sizes;

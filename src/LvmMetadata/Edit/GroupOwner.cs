@@ -3,8 +3,8 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Whom lvm2 lets work on a group, and the words that go with it.</summary>
-/// <param name="SystemId">Empty: every host.</param>
+/// <summary>A volume group's system ID, which restricts lvm2's access, and the status flags that go with it.</summary>
+/// <param name="SystemId">Empty if any host may use the group.</param>
 internal readonly record struct GroupOwner(string SystemId, ImmutableArray<string> Status, ImmutableArray<string> Flags)
 {
     private const string NoAutoActivation = "NOAUTOACTIVATE";
@@ -13,7 +13,7 @@ internal readonly record struct GroupOwner(string SystemId, ImmutableArray<strin
 
     public static GroupOwner Of(VolumeGroup group) => new(group.SystemId, group.Status, group.Flags);
 
-    /// <summary>Somebody named activates volumes when they are wanted, not when the device appears; nobody takes that back.</summary>
+    /// <summary>Sets or clears the system ID. Setting one also disables autoactivation; clearing it does not enable that again.</summary>
     public GroupOwner Naming(string systemId)
     {
         var (status, flags) = WriteLock.Of(Status, Flags, systemId.Length > 0);

@@ -3,10 +3,10 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>A linear volume in lvm2's own words, byte for byte as lvm2 2.03.16 writes it.</summary>
+/// <summary>Formats a linear volume's metadata section, byte for byte as lvm2 2.03.16 writes it.</summary>
 internal static class LinearText
 {
-    /// <param name="volume">Its kept bytes are not looked at.</param>
+    /// <param name="volume">The volume to format; its original text is ignored.</param>
     public static byte[] Format(LogicalVolume volume)
     {
         var text = new ConfigWriter().Raw("\n\n"u8).Raw(volume.Name).Raw(" {\nid = \""u8).Raw(volume.Uuid.ToString())

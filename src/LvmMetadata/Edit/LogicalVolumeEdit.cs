@@ -5,7 +5,7 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Changes one volume's bytes where they must change and nowhere else, and its values to match.</summary>
+/// <summary>Edits a volume's metadata text minimally, and updates its parsed values to match.</summary>
 internal static class LogicalVolumeEdit
 {
     public static LogicalVolume WithTags(LogicalVolume volume, ImmutableArray<string> tags)
@@ -29,7 +29,7 @@ internal static class LogicalVolumeEdit
         return Make(volume, volume.Segments, tags, Splice.Apply(volume.Text.Block, splice), volume.SizeBytes);
     }
 
-    /// <summary>Says WRITE in the words of a group with a system id, or of one without; a volume that nobody may write stays so.</summary>
+    /// <summary>Switches between WRITE and WRITE_LOCKED, as the group's system ID requires. A read-only volume stays read-only.</summary>
     public static LogicalVolume WithWriteLocked(LogicalVolume volume, bool locked)
     {
         var (status, flags) = WriteLock.Of(volume.Status, volume.Flags, locked);
@@ -56,7 +56,9 @@ internal static class LogicalVolumeEdit
         };
     }
 
-    /// <summary>Adds the runs behind the last extent; a run that lies right behind the last segment lengthens it, as lvm2 does.</summary>
+    /// <summary>
+    /// Appends the runs to the volume. If the first directly follows the last segment, it extends that segment, as in lvm2.
+    /// </summary>
     public static LogicalVolume Grown(LogicalVolume volume, List<ExtentRun> runs, ImmutableArray<PhysicalVolume> pvs, long extentBytes)
     {
         using var tree = Parse(volume, out var section);
@@ -94,7 +96,7 @@ internal static class LogicalVolumeEdit
         return Make(volume, grown, volume.Tags, Splice.Apply(volume.Text.Block, splices), grown[^1].EndExtent * extentBytes);
     }
 
-    /// <summary>Cuts from the end: whole segments first, then the last one becomes shorter.</summary>
+    /// <summary>Truncates the volume: drops the segments beyond the new size, and shortens the last remaining one.</summary>
     public static LogicalVolume Cut(LogicalVolume volume, long extents, long extentBytes)
     {
         using var tree = Parse(volume, out var section);
@@ -195,7 +197,7 @@ internal static class LogicalVolumeEdit
 
     private static ConfigTree Parse(LogicalVolume volume, out int section)
     {
-        // The block came out of a parsed text or of our own writer: it cannot fail.
+        // This cannot fail: the block comes from a parsed text or from this project's writer.
         if (ConfigTree.TryParse(volume.Text.Block, out var tree) is { } error)
         {
             throw new InvalidOperationException($"the kept bytes of volume '{volume.Name}' do not parse: {error}");

@@ -3,13 +3,15 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>A volume that did not exist before.</summary>
+/// <summary>Builds a new linear volume and its metadata text.</summary>
 internal static class NewLinearVolume
 {
     private static readonly ImmutableArray<string> Writable = ["READ", "WRITE", "VISIBLE"];
     private static readonly ImmutableArray<string> WritableLocked = ["READ", "VISIBLE"];
 
-    /// <param name="locked">In a group with a system id lvm2 hides WRITE from old tools, in every volume too.</param>
+    /// <param name="locked">
+    /// The group has a system ID, so the volume gets WRITE_LOCKED instead of WRITE (see <see cref="WriteLock"/>).
+    /// </param>
     public static LogicalVolume Make(
         long extentBytes, bool locked, ImmutableArray<PhysicalVolume> pvs, string name, LvmUuid id, List<ExtentRun> runs, ImmutableArray<string> tags, DateTimeOffset createdAt, string host, int ordinal)
     {

@@ -3,7 +3,7 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>A physical volume's section, in lvm2's own words.</summary>
+/// <summary>Formats a physical volume's metadata section as lvm2 does.</summary>
 internal static class PhysicalVolumeText
 {
     public static ConfigWriter Append(ConfigWriter text, PhysicalVolume pv) =>

@@ -1,8 +1,7 @@
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Where the extents of a device are.</summary>
+/// <summary>A device's size, and the offset and number of its extents.</summary>
 public readonly record struct PvExtents(long DeviceBytes, long StartBytes, long Count)
 {
-    /// <summary>For people: messages have it inside.</summary>
     public override string ToString() => $"{Count} extents from byte {StartBytes} of {DeviceBytes}";
 }

@@ -4,10 +4,10 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Stamps the few keys of the group that a commit changes.</summary>
+/// <summary>Edits the group-level keys and sections that a commit changes.</summary>
 internal static class SkeletonEdit
 {
-    /// <param name="epoch">Null: the text is not to look like one of ours.</param>
+    /// <param name="epoch">The epoch for the <c>spm_epoch</c> key; null removes that key.</param>
     public static VolumeGroupSkeleton Stamp(VolumeGroupSkeleton skeleton, uint seqno, ImmutableArray<string>? tags, ulong? epoch, byte[] trailer)
     {
         var items = skeleton.Items.ToBuilder();
@@ -26,7 +26,7 @@ internal static class SkeletonEdit
         }
         if (epoch is { } stamp)
         {
-            // Beside the keys, before the sections: newer lvm2 scans only up to the end of physical_volumes.
+            // Put the key before the sections, because newer lvm2 scans only up to the end of physical_volumes.
             var after = IndexOf(items, "metadata_copies") >= 0 ? "metadata_copies" : "extent_size";
             Set(items, VolumeGroup.TripwireKey, after, new ConfigWriter().Raw("spm_epoch = "u8).Number((long)stamp));
         }
@@ -37,7 +37,7 @@ internal static class SkeletonEdit
         return skeleton with { Items = items.ToImmutable(), Trailer = trailer };
     }
 
-    /// <summary>Who may work on the group, where lvm2 puts it: behind the tags, and only when somebody is named.</summary>
+    /// <summary>Updates the status, flags and system ID. As in lvm2, the ID follows the tags, and is omitted if empty.</summary>
     public static VolumeGroupSkeleton Own(VolumeGroupSkeleton skeleton, GroupOwner was, GroupOwner owner)
     {
         if (owner == was)
@@ -58,7 +58,7 @@ internal static class SkeletonEdit
         return skeleton with { Items = items.ToImmutable() };
     }
 
-    /// <summary>More physical volumes, behind those that are there.</summary>
+    /// <summary>Appends physical volumes.</summary>
     public static VolumeGroupSkeleton Add(VolumeGroupSkeleton skeleton, ImmutableArray<PhysicalVolume> added)
     {
         if (added.IsEmpty)
@@ -72,13 +72,13 @@ internal static class SkeletonEdit
         {
             PhysicalVolumeText.Append(text.Raw(text.Written.IsEmpty ? ""u8 : "\n"u8), pv);
         }
-        // Before the section's own brace, on lines of its own: what stands there may be a comment.
+        // Insert on new lines before the section's closing brace, because the preceding text may be a comment.
         var there = items[index].Bytes;
         items[index] = items[index] with { Bytes = (byte[])[.. there.Span[..^1], .. text.Written, .. "\n}"u8] };
         return skeleton with { Items = items.ToImmutable() };
     }
 
-    /// <summary>Physical volumes that grew, got another status, or leave the group.</summary>
+    /// <summary>Updates the physical volumes that have grown or changed their status, and removes those that leave the group.</summary>
     public static VolumeGroupSkeleton Change(
         VolumeGroupSkeleton skeleton, ImmutableArray<PhysicalVolume> before, ImmutableArray<PhysicalVolume> after,
         ImmutableArray<LvmUuid> leaving)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Tags keep the order in which they came; none is there twice.</summary>
+/// <summary>Edits a list of tags, preserving their order and adding no duplicates.</summary>
 internal static class TagSet
 {
     public static ImmutableArray<string> Change(ImmutableArray<string> tags, IEnumerable<string> remove, IEnumerable<string> add)

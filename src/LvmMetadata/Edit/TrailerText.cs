@@ -3,7 +3,9 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>What stands behind the group: lvm2 demands contents and version, people read the rest.</summary>
+/// <summary>
+/// Formats the keys after the group's section. lvm2 requires <c>contents</c> and <c>version</c>; the rest is informational.
+/// </summary>
 internal static class TrailerText
 {
     private const int MaxDescription = 1024;
@@ -22,7 +24,9 @@ internal static class TrailerText
             .ToArray();
     }
 
-    /// <summary>A NUL would end the text, and a brace alone on a line would be taken for the group's end by newer lvm2.</summary>
+    /// <summary>
+    /// Replaces unprintable characters: a NUL would end the text, and newer lvm2 takes a brace on its own line for the group's end.
+    /// </summary>
     private static string OneLine(string text, int max)
     {
         text = text.Length > max ? text[..max] : text;

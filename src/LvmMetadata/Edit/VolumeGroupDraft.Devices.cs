@@ -3,20 +3,20 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>The batch's physical volumes: which of them give extents, and new ones.</summary>
+/// <summary>The draft's edits of physical volumes.</summary>
 public sealed partial class VolumeGroupDraft
 {
     private readonly Func<PhysicalVolume, bool>? isSeen;
     private ImmutableArray<PhysicalVolume> pvs;
 
-    /// <summary>They keep their indexes until the batch is built.</summary>
+    /// <summary>The physical volumes to remove. They keep their indexes until the draft is built.</summary>
     private ImmutableArray<LvmUuid> leaving = [];
 
-    /// <summary>As the batch leaves them.</summary>
+    /// <summary>The physical volumes with the draft's changes, still including any that are being removed.</summary>
     public ImmutableArray<PhysicalVolume> PhysicalVolumes => pvs;
 
-    /// <summary>One more device, behind the others; its label is there already. AlreadyThere when the group has it.</summary>
-    /// <param name="layout">Where its extents are.</param>
+    /// <summary>Appends a device whose label is already written. Returns AlreadyThere if the group contains it.</summary>
+    /// <param name="layout">The device's size and extents.</param>
     public EditOutcome AddPhysicalVolume(LvmUuid id, string deviceHint, PvExtents layout)
     {
         if (From.WriteRefusal is { } refusal)
@@ -43,8 +43,10 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(layout.Count);
     }
 
-    /// <summary>A device of the group became larger, and its label says so already. AlreadyThere when the text does, too.</summary>
-    /// <param name="layout">With at least the extents that it has.</param>
+    /// <summary>
+    /// Records a device's larger size, after its label has been updated. Returns AlreadyThere if the extent count is unchanged.
+    /// </summary>
+    /// <param name="layout">The new layout, with at least the current number of extents.</param>
     public EditOutcome GrowPhysicalVolume(LvmUuid id, PvExtents layout)
     {
         if (Changeable(id, out var pv) is { } refused)
@@ -65,7 +67,7 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(layout.Count);
     }
 
-    /// <summary>The batch removes a device, or changes whether one is allocatable.</summary>
+    /// <summary>Whether the draft removes a device, or changes whether one is allocatable.</summary>
     public bool RetiresDevices => !leaving.IsEmpty || From.PhysicalVolumes.Any(pv => pv.IsAllocatable != pvs[pv.Index].IsAllocatable);
 
     /// <summary>As <c>pvchange --allocatable</c>.</summary>
@@ -99,7 +101,7 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(0);
     }
 
-    /// <summary>Puts the extents of another volume in the place of the end of one segment, and removes that other volume.</summary>
+    /// <summary>Replaces the end of one segment with the extents of another volume, and removes that other volume.</summary>
     /// <param name="from">These extents become free.</param>
     /// <param name="copy">A volume of one segment of the same length.</param>
     public EditOutcome Relocate(string name, ExtentRun from, string copy)
@@ -127,7 +129,7 @@ public sealed partial class VolumeGroupDraft
         return From.WriteRefusal is { } refusal ? new EditOutcome.Refused(refusal) : pv is null ? new EditOutcome.NotFound($"{id}") : null;
     }
 
-    /// <summary>Segments name their devices by index, and those shift when one leaves.</summary>
+    /// <summary>Reparses the group, because segments refer to devices by index, and removing a device shifts the indexes.</summary>
     private static VolumeGroup Reparsed(VolumeGroup built)
     {
         var text = new byte[built.TextLength];

@@ -2,17 +2,17 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>Whom stock lvm2 lets work on the group.</summary>
+/// <summary>The draft's edits of the system ID, which restricts access by stock lvm2.</summary>
 public sealed partial class VolumeGroupDraft
 {
     private GroupOwner owner;
 
-    /// <summary>As the batch leaves it; empty: every host.</summary>
+    /// <summary>The system ID with the draft's changes; empty if any host may use the group.</summary>
     public string SystemId => owner.SystemId;
 
     /// <summary>
-    /// Names the only system that lvm2 lets work on the group, with all that lvm2 writes along with it: WRITE becomes WRITE_LOCKED, in every
-    /// volume too. Empty takes that back. AlreadyThere when the text says so already.
+    /// Sets the system ID and, as lvm2 does, changes WRITE to WRITE_LOCKED in the group and every volume. An empty ID reverses both.
+    /// Returns AlreadyThere if nothing changes.
     /// </summary>
     public EditOutcome SetSystemId(string systemId)
     {
@@ -34,7 +34,7 @@ public sealed partial class VolumeGroupDraft
         return changed ? new EditOutcome.Done(0) : new EditOutcome.AlreadyThere(0);
     }
 
-    /// <summary>lvm2 drops other characters when it reads a system id, and knows it no more.</summary>
+    /// <summary>Validates a system ID. lvm2 silently drops invalid characters, after which the ID would not match.</summary>
     private static string? SystemIdProblem(string systemId) =>
         systemId.StartsWith("localhost", StringComparison.Ordinal) ? "lvm2 does not accept a system id that begins with localhost"
         : GroupRules.NameProblem(systemId);

@@ -3,10 +3,10 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>A batch of changes to one group that becomes one commit. Not safe for use by two callers at once.</summary>
+/// <summary>A batch of changes to one group that becomes one commit. Not thread-safe.</summary>
 /// <remarks>
-/// A change costs its own volume only: the others keep their objects and their bytes, free space and the index by name are
-/// trees that are shared with the group. A change that fails leaves the batch as it was.
+/// An edit rebuilds only the volume that it changes; the other volumes, the free space and the name index are shared with the original
+/// group. A failed edit leaves the draft unchanged.
 /// </remarks>
 public sealed partial class VolumeGroupDraft
 {
@@ -20,7 +20,7 @@ public sealed partial class VolumeGroupDraft
     private ImmutableHashSet<LvmUuid>? ids;
     private bool isLastOfOurs;
 
-    /// <param name="isSeen">Physical volumes whose extents may be given away; null: all that are allocatable.</param>
+    /// <param name="isSeen">Restricts allocation to these physical volumes; null for all allocatable ones.</param>
     public VolumeGroupDraft(VolumeGroup from, Func<PhysicalVolume, bool>? isSeen = null)
     {
         From = from;
@@ -41,7 +41,7 @@ public sealed partial class VolumeGroupDraft
     public bool HasChanges =>
         changes.Count > 0 || !leaving.IsEmpty || tags != From.Tags || pvs != From.PhysicalVolumes || owner != GroupOwner.Of(From);
 
-    /// <summary>Every volume that is not as it was: before (null: new) and after (null: gone), those that are gone first.</summary>
+    /// <summary>The changed volumes, with removals first. Before is null for a new volume, and After for a removed one.</summary>
     public IEnumerable<(LogicalVolume? Before, LogicalVolume? After)> Changes => changes
         .Select(change => (Before: BeforeOf(change.Key), After: change.Value))
         .Where(change => change.Before is not null || change.After is not null)
@@ -54,13 +54,13 @@ public sealed partial class VolumeGroupDraft
     /// <summary>The free extents that may be allocated, in order, from this one on.</summary>
     public IEnumerable<ExtentRun> FreeRunsFrom(int pvIndex, long extent) => free.GivableFrom(pvIndex, extent);
 
-    /// <summary>The volume as the batch leaves it, or null.</summary>
+    /// <summary>The volume with the draft's changes; null if it does not exist.</summary>
     public LogicalVolume? Find(string name) => byName.Find(name);
 
-    /// <summary>New linear, visible, writable volume.</summary>
+    /// <summary>Creates a linear, visible, writable volume.</summary>
     /// <param name="extents">At least 1.</param>
-    /// <param name="createdAt">Whole seconds are kept.</param>
-    /// <param name="placement">Exactly there and in one piece; NoSpace when that is not free.</param>
+    /// <param name="createdAt">The creation time, which is truncated to seconds.</param>
+    /// <param name="placement">Allocate one contiguous run at this position; the result is NoSpace if it is not free.</param>
     /// <param name="alsoSeen">As for <see cref="Extend"/>.</param>
     public EditOutcome CreateLinear(
         string name, LvmUuid id, long extents, IEnumerable<string> tags, DateTimeOffset createdAt, string host, Placement? placement = null,
@@ -101,8 +101,8 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(extents);
     }
 
-    /// <param name="newExtentCount">Absolute: repeating the request is harmless.</param>
-    /// <param name="alsoSeen">Physical volumes that the volume's user sees; null: all.</param>
+    /// <param name="newExtentCount">The new total size, so the request is idempotent.</param>
+    /// <param name="alsoSeen">Restricts allocation to the physical volumes that the volume's host can see; null for no restriction.</param>
     public EditOutcome Extend(string name, long newExtentCount, Func<PhysicalVolume, bool>? alsoSeen = null)
     {
         if (Changeable(name, out var volume) is { } refused)
@@ -124,7 +124,7 @@ public sealed partial class VolumeGroupDraft
         var needed = newExtentCount - volume.ExtentCount;
         var tail = volume.Segments[^1];
         var growAt = new Placement(tail.Areas[0].PvIndex, tail.Areas[0].StartExtent + tail.ExtentCount);
-        // An extend waits for this: what the volume's user does not see is taken out, and put back, only when there is such a thing.
+        // Guests wait for extends, so filter the free space only if the request restricts the devices.
         var given = alsoSeen is null ? free : free.Offering(Offered(alsoSeen));
         if (ExtentAllocator.Plan(given, needed, growAt, out var after) is not { } runs)
         {
@@ -136,8 +136,8 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(newExtentCount);
     }
 
-    /// <summary>R6b: gives a volume exactly these extents behind those it has, as somebody gave them before; makes it when it is not there.</summary>
-    /// <param name="tags">Of a new volume.</param>
+    /// <summary>Appends exactly these extents to a volume, creating it if necessary, as for a journal replay (R6b).</summary>
+    /// <param name="tags">The tags, used only if the volume is created.</param>
     public EditOutcome Give(string name, LvmUuid id, IReadOnlyList<ExtentRun> runs, IEnumerable<string> tags, DateTimeOffset createdAt, string host)
     {
         var there = Find(name);
@@ -176,7 +176,9 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(next.ExtentCount);
     }
 
-    /// <param name="newExtentCount">Absolute, at least 1; a volume as small or smaller is AlreadyThere. The tail's extents become free.</param>
+    /// <param name="newExtentCount">
+    /// The new total size, at least 1; extents beyond it are freed. A volume that is no larger gives AlreadyThere.
+    /// </param>
     public EditOutcome Reduce(string name, long newExtentCount)
     {
         if (Changeable(name, out var volume) is { } refused)
@@ -224,11 +226,11 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(0);
     }
 
-    /// <summary>Makes these tags those, and leaves every other tag as it is.</summary>
+    /// <summary>Replaces one set of a volume's tags with another, and keeps all other tags.</summary>
     public EditOutcome ReplaceTags(string name, IReadOnlyCollection<string> before, IReadOnlyCollection<string> after) =>
         ChangeTags(name, before.Except(after), after.Except(before));
 
-    /// <summary>AlreadyThere when nothing is left to remove or to add.</summary>
+    /// <summary>Removes and adds tags of a volume. Returns AlreadyThere if nothing changes.</summary>
     public EditOutcome ChangeTags(string name, IEnumerable<string> remove, IEnumerable<string> add)
     {
         if (Changeable(name, out var volume) is { } refused)
@@ -248,11 +250,13 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(volume.ExtentCount);
     }
 
-    /// <summary>Makes these tags of the group those, and leaves every other tag as it is.</summary>
+    /// <summary>Replaces one set of the group's tags with another, and keeps all other tags.</summary>
     public EditOutcome ReplaceVgTags(IReadOnlyCollection<string> before, IReadOnlyCollection<string> after) =>
         ChangeVgTags(before.Except(after), after.Except(before));
 
-    /// <summary>AlreadyThere when nothing is left to remove or to add. The epoch's tag is the commit's own.</summary>
+    /// <summary>
+    /// Removes and adds tags of the group, except the epoch tag, which the commit sets. Returns AlreadyThere if nothing changes.
+    /// </summary>
     public EditOutcome ChangeVgTags(IEnumerable<string> remove, IEnumerable<string> add)
     {
         var next = TagSet.Change(tags, remove, add);
@@ -273,10 +277,12 @@ public sealed partial class VolumeGroupDraft
         return new EditOutcome.Done(0);
     }
 
-    /// <summary>The text of this batch carries neither epoch nor tripwire: it is as if we had never written this group. Nothing is committed after it.</summary>
+    /// <summary>
+    /// Omits the epoch tag and the tripwire key, as if ovirt-spm had never written the group. No commit may follow this one.
+    /// </summary>
     public void LeaveToOthers() => isLastOfOurs = true;
 
-    /// <summary>The group after the batch, stamped for one commit.</summary>
+    /// <summary>Builds the group with the draft's changes and the given commit's seqno and epoch.</summary>
     /// <exception cref="InvalidOperationException">The group must not be written, see <see cref="VolumeGroup.WriteRefusal"/>.</exception>
     public VolumeGroup Build(uint seqno, ulong epoch, DateTimeOffset when, string description, string host)
     {
@@ -344,7 +350,7 @@ public sealed partial class VolumeGroupDraft
 
     private bool IsNew(LvmUuid id)
     {
-        // Worked out at the first creation only, then carried from commit to commit.
+        // The set is built at the first creation, and then carried from commit to commit.
         ids ??= [.. From.LogicalVolumes.Select(volume => volume.Uuid), .. changes.Values.OfType<LogicalVolume>().Select(volume => volume.Uuid)];
         return !ids.Contains(id);
     }

@@ -3,13 +3,13 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Edit;
 
-/// <summary>A group's volumes after a batch, still in text order.</summary>
+/// <summary>Applies a draft's changes to the list of volumes, preserving the text order.</summary>
 internal static class VolumeList
 {
-    /// <param name="before">Ordinals ascend.</param>
+    /// <param name="before">The volumes, sorted by ordinal.</param>
     /// <param name="changes">By ordinal; null means removed.</param>
-    /// <param name="firstNew">Ordinals from here on are new ...</param>
-    /// <param name="end">... up to here.</param>
+    /// <param name="firstNew">The first ordinal of the new volumes.</param>
+    /// <param name="end">One past the last ordinal of the new volumes.</param>
     public static ImmutableArray<LogicalVolume> Apply(
         ImmutableArray<LogicalVolume> before, Dictionary<int, LogicalVolume?> changes, int firstNew, int end)
     {

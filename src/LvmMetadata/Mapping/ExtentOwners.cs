@@ -2,7 +2,7 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Mapping;
 
-/// <summary>Which volume has which bytes of the physical volumes, by one metadata text.</summary>
+/// <summary>Maps ranges of the physical volumes to the volumes that own them, according to one metadata text.</summary>
 public sealed class ExtentOwners
 {
     private readonly VolumeGroup group;
@@ -26,8 +26,8 @@ public sealed class ExtentOwners
         pieces = [.. found.Select(areas => areas.OrderBy(area => area.From).ToArray())];
     }
 
-    /// <summary>May these bytes become this volume's, as far as this text says?</summary>
-    /// <returns>Why not, for people; null when they are its own or nobody's.</returns>
+    /// <summary>Checks that a byte range is within a device's extents and belongs to no other volume.</summary>
+    /// <returns>The objection; null if the range is free or belongs to this volume.</returns>
     public string? Objection(string volume, LvmUuid pv, long offsetBytes, long lengthBytes)
     {
         var index = group.PhysicalVolumes.IndexOf(group.PhysicalVolumes.FirstOrDefault(one => one.Uuid == pv)!);

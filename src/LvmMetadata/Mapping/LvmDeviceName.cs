@@ -2,23 +2,25 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Mapping;
 
-/// <summary>How LVM names a volume's map in the kernel, so that its commands take it for their own.</summary>
+/// <summary>LVM's device-mapper names and UUIDs, which lvm2's commands use to recognize a volume's map.</summary>
 public static class LvmDeviceName
 {
     private const string Prefix = "LVM-";
 
-    /// <summary>Hyphens of either name are doubled; the single one is between them. What follows a second single one is a layer of LVM's.</summary>
+    /// <summary>
+    /// Joins the names with a hyphen, doubling any hyphens within them. A further single hyphen would start an LVM layer suffix.
+    /// </summary>
     public static string Of(string group, string volume) => $"{group.Replace("-", "--")}-{volume.Replace("-", "--")}";
 
     /// <summary>"LVM-", the group's 32 characters, the volume's 32.</summary>
     public static string UuidOf(LvmUuid group, LvmUuid volume) => UuidsOf(group) + Plain(volume);
 
-    /// <summary>What the uuids of all maps of a group begin with.</summary>
+    /// <summary>The prefix of the UUIDs of all of a group's maps.</summary>
     public static string UuidsOf(LvmUuid group) => Prefix + Plain(group);
 
-    /// <summary>Does a map with this uuid belong to a volume of the group?</summary>
-    /// <param name="volume">Which.</param>
-    /// <returns>False also for a layer of a volume ("-real", "-tpool"): no volume of ours has any.</returns>
+    /// <summary>Parses the UUID of a map that belongs to a volume of the group.</summary>
+    /// <param name="volume">The volume's UUID.</param>
+    /// <returns>False for any other UUID, including that of a layer such as "-real" or "-tpool".</returns>
     public static bool TryParse(string uuid, LvmUuid group, out LvmUuid volume)
     {
         volume = default;

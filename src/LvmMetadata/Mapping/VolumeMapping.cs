@@ -2,14 +2,14 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Mapping;
 
-/// <summary>Where the bytes of a linear volume lie.</summary>
+/// <summary>Maps offsets in a linear volume to offsets on its physical volumes.</summary>
 public static class VolumeMapping
 {
-    /// <summary>All of the volume, in order; neighbouring pieces are joined.</summary>
+    /// <summary>Maps the whole volume, in order. Adjacent ranges are joined.</summary>
     /// <exception cref="ArgumentException">The volume is not linear.</exception>
     public static IReadOnlyList<PvRange> Map(VolumeGroup group, LogicalVolume volume) => Map(group, volume, 0, volume.SizeBytes);
 
-    /// <summary>A byte range of the volume.</summary>
+    /// <summary>Maps a byte range of the volume.</summary>
     /// <exception cref="ArgumentException">The volume is not linear.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The range does not lie inside the volume.</exception>
     public static IReadOnlyList<PvRange> Map(VolumeGroup group, LogicalVolume volume, long offsetBytes, long lengthBytes)

@@ -10,8 +10,8 @@ internal static class EpochTag
 
     public static bool Is(string tag) => tag.StartsWith(VolumeGroup.EpochTagPrefix, StringComparison.Ordinal);
 
-    /// <returns>The highest one; null when there is none.</returns>
-    /// <param name="problem">Why no writer may trust it; null when it may.</param>
+    /// <returns>The highest epoch in the tags; null if there is none.</returns>
+    /// <param name="problem">Set if an epoch tag is malformed, in which case the group must not be written.</param>
     public static ulong? Read(ImmutableArray<string> tags, out string? problem)
     {
         ulong? epoch = null;
@@ -22,7 +22,7 @@ internal static class EpochTag
             {
                 continue;
             }
-            // Kept below 2^63: the tripwire key is a signed number to lvm2.
+            // An epoch must be below 2^63, because lvm2 parses the tripwire key as a signed number.
             if (!ulong.TryParse(tag.AsSpan(VolumeGroup.EpochTagPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var value)
                 || value > long.MaxValue)
             {

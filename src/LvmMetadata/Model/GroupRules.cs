@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>What lvm2 demands of names, tags and words; measured with vgck 2.03.16.</summary>
+/// <summary>lvm2's rules for names, tags and status words, as measured with vgck 2.03.16.</summary>
 internal static class GroupRules
 {
     public const int MaxNameLength = 127;
@@ -52,7 +52,9 @@ internal static class GroupRules
         return PairProblem(group, name);
     }
 
-    /// <summary>lvm2 checks the sum, nobody checks that the device's name fits the kernel: we do.</summary>
+    /// <summary>
+    /// Checks the combined length of the names, as lvm2 does, and the length of the device-mapper name, which lvm2 does not check.
+    /// </summary>
     public static string? PairProblem(string group, string volume) =>
         group.Length + volume.Length > MaxNameSum
             ? $"the group and volume names together have more than {MaxNameSum} characters: '{group}' and '{volume}'"

@@ -3,7 +3,7 @@ using OvirtSpm.LvmMetadata.Edit;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>One logical volume; immutable. Its bytes in the text are kept and given back as they were.</summary>
+/// <summary>An immutable logical volume. Its original metadata text is kept, and written back unchanged.</summary>
 public sealed class LogicalVolume
 {
     internal LogicalVolume(string name, LvmUuid uuid, ImmutableArray<LvSegment> segments, LogicalVolumeText text)
@@ -40,10 +40,10 @@ public sealed class LogicalVolume
 
     public required ImmutableArray<string> Flags { get; init; }
 
-    /// <summary>Null when the text does not say.</summary>
+    /// <summary>Null if the metadata does not record it.</summary>
     public DateTimeOffset? CreationTime { get; init; }
 
-    /// <summary>Null when the text does not say.</summary>
+    /// <summary>Null if the metadata does not record it.</summary>
     public string? CreationHost { get; init; }
 
     /// <summary>Every segment is one contiguous run on a physical volume.</summary>
@@ -56,13 +56,13 @@ public sealed class LogicalVolume
     /// <summary>False for lvm2's internal volumes.</summary>
     public bool IsVisible => Status.Contains("VISIBLE");
 
-    /// <summary>Why this volume cannot be changed by us; null when it can. It is always preserved.</summary>
+    /// <summary>Why ovirt-spm cannot change this volume; null if it can. Its text is preserved either way.</summary>
     public string? EditRefusal { get; init; }
 
-    /// <summary>The exact bytes, and the place in the group's order.</summary>
+    /// <summary>The volume's exact metadata text and its position in the group.</summary>
     internal LogicalVolumeText Text { get; }
 
-    /// <summary>The same volume with other bytes or another refusal.</summary>
+    /// <summary>Returns a copy with a different text or edit refusal.</summary>
     internal LogicalVolume With(LogicalVolumeText? text = null, string? refusal = null) => new(Name, Uuid, Segments, text ?? Text)
     {
         SizeBytes = SizeBytes,

@@ -3,10 +3,10 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>One volume of the <c>logical_volumes</c> section.</summary>
+/// <summary>Parses one volume of the <c>logical_volumes</c> section.</summary>
 internal static class LogicalVolumeParser
 {
-    /// <returns>What lvm2 would not read either, or null.</returns>
+    /// <returns>An error for input that lvm2 would reject, too; null on success.</returns>
     public static string? Parse(ParseContext context, int node, int ordinal, out LogicalVolume volume)
     {
         var tree = context.Tree;

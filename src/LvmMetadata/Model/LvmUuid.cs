@@ -4,8 +4,8 @@ namespace OvirtSpm.LvmMetadata.Model;
 
 /// <summary>A physical volume's, volume group's or logical volume's identity: 32 characters of <c>0-9A-Za-z!#</c>.</summary>
 /// <remarks>
-/// In texts written with hyphens in groups of 6-4-4-4-4-4-6, in labels without. Kept as four big-endian words so that
-/// ten thousand of them cost no object each and ordering is that of the characters.
+/// The metadata text has hyphens, in groups of 6-4-4-4-4-4-6; labels have none. The value is stored as four big-endian words, which needs
+/// no allocation and sorts like the characters.
 /// </remarks>
 public readonly record struct LvmUuid : IComparable<LvmUuid>
 {
@@ -24,7 +24,7 @@ public readonly record struct LvmUuid : IComparable<LvmUuid>
         fourth = BinaryPrimitives.ReadUInt64BigEndian(characters[24..]);
     }
 
-    /// <summary>Makes an identity of 32 random bytes; the caller owns the randomness.</summary>
+    /// <summary>Creates a UUID from 32 random bytes that the caller supplies.</summary>
     /// <exception cref="ArgumentException">Not exactly 32 bytes.</exception>
     public static LvmUuid FromRandomBytes(ReadOnlySpan<byte> random)
     {
@@ -40,7 +40,7 @@ public readonly record struct LvmUuid : IComparable<LvmUuid>
         return new LvmUuid(characters);
     }
 
-    /// <summary>Accepts both spellings, with hyphens at their places or without any.</summary>
+    /// <summary>Accepts both the hyphenated and the compact form.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out LvmUuid uuid)
     {
         Span<byte> bytes = stackalloc byte[HyphenatedLength];
@@ -91,13 +91,13 @@ public readonly record struct LvmUuid : IComparable<LvmUuid>
         return true;
     }
 
-    /// <summary>All zero: no identity. A parsed one never is.</summary>
+    /// <summary>Whether this is the default value. A parsed UUID is never empty.</summary>
     public bool IsEmpty => first == 0;
 
-    /// <summary>The label's spelling, 32 characters.</summary>
+    /// <summary>The 32-character form used in labels.</summary>
     public string Compact => string.Create(Length, this, static (span, uuid) => uuid.CopyCompact(span));
 
-    /// <summary>The text's spelling, 6-4-4-4-4-4-6.</summary>
+    /// <summary>The hyphenated form used in the metadata text, 6-4-4-4-4-4-6.</summary>
     public override string ToString() => string.Create(HyphenatedLength, this, static (span, uuid) =>
     {
         Span<char> compact = stackalloc char[Length];

@@ -1,7 +1,7 @@
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>Which of two texts is newer: first the epoch of its writer, then the sequence number.</summary>
-/// <param name="Epoch">Version of the lease the writer held; 0 for a text of no epoch (stock lvm2's own group).</param>
+/// <summary>Orders metadata texts by epoch, and then by sequence number.</summary>
+/// <param name="Epoch">The version of the writer's lease; 0 for a text without an epoch tag.</param>
 /// <param name="Seqno">LVM's own counter, the only order stock lvm2 knows (R3 keeps both orders the same).</param>
 public readonly record struct MetadataVersion(ulong Epoch, uint Seqno) : IComparable<MetadataVersion>
 {

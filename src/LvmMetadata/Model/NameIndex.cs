@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>Volumes by name; immutable. A shared table as it was read, and the few changes since.</summary>
+/// <summary>An immutable index of volumes by name: a shared dictionary, plus an overlay of later changes.</summary>
 /// <remarks>
-/// A persistent tree alone took a third of the time of reading ten thousand volumes. The changes are folded into a new table
-/// when there are many, so that a lookup stays two short steps.
+/// Building a persistent tree for all volumes would take a third of the time to read ten thousand. A large overlay is folded into a new
+/// dictionary, so that lookups stay fast.
 /// </remarks>
 internal sealed class NameIndex
 {
@@ -20,7 +20,7 @@ internal sealed class NameIndex
         this.changed = changed;
     }
 
-    /// <param name="volumes">Never changed afterwards.</param>
+    /// <param name="volumes">The index keeps this dictionary; the caller must not change it.</param>
     public static NameIndex Of(Dictionary<string, LogicalVolume> volumes) => new(volumes, ImmutableDictionary<string, LogicalVolume?>.Empty);
 
     public LogicalVolume? Find(string name) =>

@@ -4,7 +4,7 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>What the parts of one group's parser share: the tree, the physical volumes, and lists seen a moment ago.</summary>
+/// <summary>The state shared while parsing one group: the tree, the physical volumes, and caches of repeated values.</summary>
 internal sealed class ParseContext(ConfigTree tree)
 {
     private const int RememberedLists = 4;
@@ -27,7 +27,7 @@ internal sealed class ParseContext(ConfigTree tree)
     /// <summary>Extents in use, with the volume that uses them.</summary>
     public List<UsedExtents> Used { get; } = [];
 
-    /// <summary>A volume that uses physical extents in a way we cannot count; null when there is none.</summary>
+    /// <summary>A volume whose use of physical extents cannot be determined; null if there is none.</summary>
     public string? UncountableVolume { get; set; }
 
     public int PvIndexOf(string name)
@@ -42,7 +42,9 @@ internal sealed class ParseContext(ConfigTree tree)
         return -1;
     }
 
-    /// <summary>The strings of an array; a missing key is an empty list. Ten thousand equal status lists become one.</summary>
+    /// <summary>
+    /// The strings of an array; empty for a missing key. Recent identical lists, such as status lists, share one instance.
+    /// </summary>
     public ImmutableArray<string> Strings(int entry)
     {
         if (entry == 0 || Tree.IsSection(entry) || Tree[entry].FirstChild == 0)
@@ -73,7 +75,7 @@ internal sealed class ParseContext(ConfigTree tree)
         return result;
     }
 
-    /// <summary>One object for each of the few words that are repeated thousands of times.</summary>
+    /// <summary>Interns the few words that are repeated thousands of times.</summary>
     public string Word(string text)
     {
         if (words.TryGetValue(text, out var known))

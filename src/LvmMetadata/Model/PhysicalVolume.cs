@@ -3,12 +3,12 @@ using System.Collections.Immutable;
 namespace OvirtSpm.LvmMetadata.Model;
 
 /// <summary>One physical volume as the group's text describes it.</summary>
-/// <param name="Index">Place in the group, 0-based; segments name physical volumes by it.</param>
-/// <param name="SectionName">Its name inside this text only, <c>pv0</c>.</param>
-/// <param name="DeviceHint">Path at the time of writing; a hint, never a fact.</param>
-/// <param name="DeviceSizeBytes">Null when the text does not say.</param>
+/// <param name="Index">The 0-based position in the group, by which segments refer to it.</param>
+/// <param name="SectionName">Its section name in this text, such as <c>pv0</c>.</param>
+/// <param name="DeviceHint">The device path when the text was written, which may be outdated.</param>
+/// <param name="DeviceSizeBytes">Null if the metadata does not record it.</param>
 /// <param name="ExtentStartBytes">Where extent 0 begins on the device; authoritative, unlike the label's data area.</param>
-/// <param name="ExtentCount">Not checked by lvm2 against the device: we do.</param>
+/// <param name="ExtentCount">The number of extents. Unlike lvm2, the reader checks that they fit on the device.</param>
 public sealed record PhysicalVolume(
     int Index,
     string SectionName,
@@ -23,6 +23,6 @@ public sealed record PhysicalVolume(
 {
     public bool IsMissing => Status.Contains("MISSING") || Flags.Contains("MISSING");
 
-    /// <summary>New extents may come from here.</summary>
+    /// <summary>Whether extents may be allocated from it.</summary>
     public bool IsAllocatable => Status.Contains("ALLOCATABLE") && !IsMissing;
 }

@@ -3,12 +3,12 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>The <c>physical_volumes</c> section.</summary>
+/// <summary>Parses the <c>physical_volumes</c> section.</summary>
 internal static class PhysicalVolumeParser
 {
     private const int SectorBytes = 512;
 
-    /// <returns>What lvm2 would not read either, or null.</returns>
+    /// <returns>An error for input that lvm2 would reject, too; null on success.</returns>
     public static string? Parse(ParseContext context, int section, out ImmutableArray<PhysicalVolume> volumes)
     {
         var tree = context.Tree;

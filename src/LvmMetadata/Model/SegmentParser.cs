@@ -3,10 +3,10 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>One segment of a logical volume.</summary>
+/// <summary>Parses one segment of a logical volume.</summary>
 internal static class SegmentParser
 {
-    /// <returns>What lvm2 would not read either, or null.</returns>
+    /// <returns>An error for input that lvm2 would reject, too; null on success.</returns>
     public static string? Parse(ParseContext context, int node, string volume, out LvSegment segment)
     {
         var tree = context.Tree;
@@ -73,7 +73,9 @@ internal static class SegmentParser
         return areas.Count == expected ? areas.ToImmutable() : null;
     }
 
-    /// <summary>Other types (thin, snapshot, raid, ones not invented yet) are kept as bytes; only what they hold on to is noted.</summary>
+    /// <summary>
+    /// Records the volumes and extents that a segment of another type (thin, snapshot, raid or unknown) refers to. Its text is kept as is.
+    /// </summary>
     private static void NoteReferences(ParseContext context, int node, string volume, string type, long count)
     {
         var tree = context.Tree;
@@ -98,7 +100,7 @@ internal static class SegmentParser
                     }
                     else
                     {
-                        // It holds extents and we do not know how many: giving any away could give away these.
+                        // The segment uses an unknown number of extents, so no allocation in the group is safe.
                         context.UncountableVolume = volume;
                     }
                 }

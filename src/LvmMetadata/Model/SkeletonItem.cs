@@ -1,12 +1,12 @@
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>One key or section of a group, as it stands in the text.</summary>
+/// <summary>One key or section of a group, with its original text.</summary>
 /// <param name="Key">Its name; <c>logical_volumes</c> has no bytes of its own.</param>
-/// <param name="Bytes">From the end of the item before it.</param>
-/// <param name="LeadLength">How many of them are white space and comments before the name.</param>
+/// <param name="Bytes">The text, starting at the end of the previous item.</param>
+/// <param name="LeadLength">The number of bytes of white space and comments before the name.</param>
 internal readonly record struct SkeletonItem(string Key, ReadOnlyMemory<byte> Bytes, int LeadLength)
 {
-    /// <summary>The same item saying something else; what stands before it stays.</summary>
+    /// <summary>Replaces the item's statement, keeping the white space and comments before it.</summary>
     public SkeletonItem Saying(ReadOnlySpan<byte> statement)
     {
         var bytes = new byte[LeadLength + statement.Length];

@@ -12,7 +12,7 @@ internal static class SkeletonParser
     public static VolumeGroupSkeleton Parse(ConfigTree tree, int vg)
     {
         var items = ImmutableArray.CreateBuilder<SkeletonItem>();
-        // The same one that the volumes were read from: were it another, writing would lose them.
+        // This must be the section that the volumes were parsed from, or writing the text would lose them.
         var lvSection = tree.FindSection(vg, "logical_volumes"u8);
         var pvAt = 0;
         for (var node = tree[vg].FirstChild; node != 0; node = tree[node].Next)
@@ -36,7 +36,7 @@ internal static class SkeletonParser
             lvOpen = tree.Source[tree[lvSection].Lead..tree[lvSection].Body];
             var end = EndOfVolumes(tree, lvSection);
             lvClose = tree.Source[end..tree[lvSection].End];
-            // lvm2 leaves out a section without volumes: if it is there, or something else is in it, somebody else wrote that, and it stays.
+            // lvm2 omits a section without volumes. An empty section, or one with other keys, comes from another writer and is preserved.
             var stays = end == tree[lvSection].Body || end != tree.EndOfChildren(lvSection);
             absent = stays ? (byte[])[.. lvOpen.Span, .. lvClose.Span] : "\n"u8.ToArray();
         }

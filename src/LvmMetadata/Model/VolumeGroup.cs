@@ -6,10 +6,10 @@ namespace OvirtSpm.LvmMetadata.Model;
 /// <summary>A volume group as one text describes it; immutable. Changes go through <see cref="VolumeGroupDraft"/>.</summary>
 public sealed class VolumeGroup
 {
-    /// <summary>Tag that carries the writer's epoch in every commit of ours: <c>SPM_EPOCH=7</c>.</summary>
+    /// <summary>The prefix of the tag that records the writer's epoch in every ovirt-spm commit, as in <c>SPM_EPOCH=7</c>.</summary>
     public const string EpochTagPrefix = "SPM_EPOCH=";
 
-    /// <summary>The private key beside it. Stock lvm2 drops keys it does not know, so a text without it is foreign.</summary>
+    /// <summary>A private key that repeats the epoch. Stock lvm2 drops unknown keys, so a text without it is foreign.</summary>
     public const string TripwireKey = "spm_epoch";
 
     internal VolumeGroup(VolumeGroupInterior interior)
@@ -29,7 +29,7 @@ public sealed class VolumeGroup
 
     public required ImmutableArray<string> Flags { get; init; }
 
-    /// <summary>The host, or whoever else, that lvm2 lets work on this group; empty: every host.</summary>
+    /// <summary>The only system that lvm2 allows to use the group; empty if any host may.</summary>
     public required string SystemId { get; init; }
 
     public required ImmutableArray<string> Tags { get; init; }
@@ -39,19 +39,19 @@ public sealed class VolumeGroup
     /// <summary>In text order.</summary>
     public required ImmutableArray<LogicalVolume> LogicalVolumes { get; init; }
 
-    /// <summary>Highest epoch of the tags; null when this group never was ours.</summary>
+    /// <summary>The highest epoch in the tags; null if the group has no epoch tag.</summary>
     public required ulong? Epoch { get; init; }
 
-    /// <summary>The last writer was one of ours: the private key is there and agrees with the tag.</summary>
+    /// <summary>Whether ovirt-spm wrote this text: <see cref="TripwireKey"/> is present and matches the epoch tag.</summary>
     public required bool HasTripwire { get; init; }
 
-    /// <summary>Why the group must not be written by us; null when it may.</summary>
+    /// <summary>Why ovirt-spm must not write the group; null if it may.</summary>
     public required string? WriteRefusal { get; init; }
 
-    /// <summary>What the last writer said it did; empty when it did not say.</summary>
+    /// <summary>The last writer's description of its change; empty if none is recorded.</summary>
     public required string Description { get; init; }
 
-    /// <summary>Host of the last writer; empty when it did not say.</summary>
+    /// <summary>The last writer's host name; empty if none is recorded.</summary>
     public required string WriterHost { get; init; }
 
     public MetadataVersion Version => new(Epoch ?? 0, Seqno);
@@ -69,7 +69,7 @@ public sealed class VolumeGroup
         }
     }
 
-    /// <summary>Extents a new or growing volume may get: those of allocatable physical volumes that nothing uses.</summary>
+    /// <summary>The number of unused extents on allocatable physical volumes.</summary>
     public long FreeExtents => Interior.Free.AllocatableExtents;
 
     /// <summary>The extents of one physical volume that volumes use.</summary>
@@ -79,12 +79,14 @@ public sealed class VolumeGroup
     /// <summary>The byte of a physical volume at which its last extent ends.</summary>
     public long EndOf(PhysicalVolume pv) => pv.ExtentStartBytes + (pv.ExtentCount * ExtentSizeBytes);
 
-    /// <param name="text">The text as it lies on disk, with or without its closing NUL. Kept; must not change afterwards.</param>
+    /// <param name="text">
+    /// The on-disk text, with or without its closing NUL. The group references this memory, so it must not change.
+    /// </param>
     /// <param name="group">Null when the text is not a volume group that lvm2 would read.</param>
     /// <returns>What is wrong and where, or null.</returns>
     public static string? TryParse(ReadOnlyMemory<byte> text, out VolumeGroup? group) => VolumeGroupParser.Parse(text, out group);
 
-    /// <summary>The volume of that name, or null. Does not depend on how many there are.</summary>
+    /// <summary>Finds a volume by name in constant time; null if there is none.</summary>
     public LogicalVolume? Find(string name) => Interior.ByName.Find(name);
 
     /// <summary>Bytes of the text without its closing NUL.</summary>

@@ -3,15 +3,15 @@ using OvirtSpm.LvmMetadata.Edit;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>What a group carries from commit to commit so that none of it is computed again.</summary>
+/// <summary>Derived state that is carried from commit to commit instead of being recomputed.</summary>
 /// <param name="Skeleton">The text without its volumes.</param>
 /// <param name="ByName">Volumes by name.</param>
 /// <param name="Free">Extents that nothing uses.</param>
 /// <param name="BlockBytes">Sum of the lengths of all volumes' blocks.</param>
-/// <param name="UncountableVolume">A volume that holds extents we cannot count, so that none may be given away; or null.</param>
+/// <param name="UncountableVolume">A volume whose extents cannot be determined, which prevents allocation; null if there is none.</param>
 internal sealed record VolumeGroupInterior(
     VolumeGroupSkeleton Skeleton, NameIndex ByName, FreeSpace Free, long BlockBytes, string? UncountableVolume)
 {
-    /// <summary>Uuids of all volumes; null until the first volume is made.</summary>
+    /// <summary>The UUIDs of all volumes; null until a volume is created.</summary>
     public ImmutableHashSet<LvmUuid>? Ids { get; init; }
 }

@@ -4,11 +4,11 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>Text to <see cref="VolumeGroup"/>, keeping every byte.</summary>
+/// <summary>Parses a text into a <see cref="VolumeGroup"/>, preserving every byte.</summary>
 internal static class VolumeGroupParser
 {
     /// <param name="text">With or without its closing NUL.</param>
-    /// <returns>What lvm2 would not read either, or null.</returns>
+    /// <returns>An error for input that lvm2 would reject, too; null on success.</returns>
     public static string? Parse(ReadOnlyMemory<byte> text, out VolumeGroup? group)
     {
         group = null;
@@ -111,7 +111,7 @@ internal static class VolumeGroupParser
             {
                 return problem;
             }
-            // A stray key between two volumes is carried along with the volume behind it.
+            // A stray key between two volumes is kept with the following volume.
             found.Add(tree[node].Lead == lead ? volume : volume.With(new LogicalVolumeText(tree.Source[lead..tree[node].End], found.Count)));
             lead = tree[node].End;
         }

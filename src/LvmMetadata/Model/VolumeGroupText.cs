@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata.Model;
 
-/// <summary>Puts a group's text together from the bytes it was cut into.</summary>
+/// <summary>Assembles a group's text from its skeleton and volumes.</summary>
 internal static class VolumeGroupText
 {
     public const string LogicalVolumesKey = "logical_volumes";

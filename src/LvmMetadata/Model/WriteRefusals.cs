@@ -6,7 +6,7 @@ namespace OvirtSpm.LvmMetadata.Model;
 /// <summary>Groups that can be read but must not be written: what lvm2 would refuse to write, or could not read back.</summary>
 internal static class WriteRefusals
 {
-    /// <returns>Why, and what to do; null when the group may be written.</returns>
+    /// <returns>The reason and its remedy; null if the group may be written.</returns>
     public static string? Of(
         ConfigTree tree, int vg, VolumeGroupSkeleton skeleton, string name, ParseContext context, ImmutableArray<LogicalVolume> volumes)
     {
@@ -58,7 +58,10 @@ internal static class WriteRefusals
         return NamesAndTags(name, context.Strings(tree.Find(vg, "tags"u8)), volumes) ?? Shape(skeleton);
     }
 
-    /// <summary>lvm2 2.03.16 reads two sections as one, and none beside a key of the name: what it wrote back could be a group without volumes.</summary>
+    /// <summary>
+    /// lvm2 2.03.16 merges duplicate sections, and ignores a section if a key has the same name. It could then write the group back without
+    /// its volumes.
+    /// </summary>
     private static string? SectionProblem(ConfigTree tree, int vg, string name)
     {
         var ascii = System.Text.Encoding.ASCII.GetBytes(name);
@@ -111,7 +114,7 @@ internal static class WriteRefusals
         return null;
     }
 
-    /// <summary>lvm2 from 2.03.28 on jumps to the last brace that stands alone on a line: it must be the group's.</summary>
+    /// <summary>Since 2.03.28, lvm2 skips to the last brace on a line of its own, so that must be the group's closing brace.</summary>
     private static string? Shape(VolumeGroupSkeleton skeleton) =>
         !skeleton.Close.Span.EndsWith("\n}"u8) || !skeleton.Trailer.Span.StartsWith("\n"u8) || skeleton.Trailer.Span.IndexOf("\n}\n"u8) >= 0
             ? "the group's closing brace is not on a line of its own, or is not the last one: newer lvm2 could not read it"

@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>Why a metadata area's header is not believed.</summary>
+/// <summary>Why a metadata area's header is invalid.</summary>
 public enum HeaderError
 {
     None,
@@ -8,10 +8,10 @@ public enum HeaderError
     WrongMagic,
     WrongVersion,
 
-    /// <summary>It says it lies elsewhere: a copy, or a misdirected write.</summary>
+    /// <summary>The header records a different offset: it is a copy or a misdirected write.</summary>
     WrongStart,
 
-    /// <summary>Its size is not what the label says, or too small.</summary>
+    /// <summary>The area size in the header differs from the label's, or is too small.</summary>
     WrongSize,
 
     /// <summary>Slot 0 points outside the area.</summary>

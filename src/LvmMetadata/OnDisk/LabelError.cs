@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>Why a sector is not taken for a label.</summary>
+/// <summary>Why a sector is not a valid label.</summary>
 public enum LabelError
 {
     None,
@@ -8,7 +8,7 @@ public enum LabelError
     /// <summary>No <c>LABELONE</c>: not a label at all.</summary>
     NotALabel,
 
-    /// <summary>It names another sector than the one it lies in: a copy of a label.</summary>
+    /// <summary>The label records a different sector number, so it is a copy.</summary>
     WrongSector,
     WrongChecksum,
 

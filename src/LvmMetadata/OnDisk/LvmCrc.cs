@@ -7,9 +7,9 @@ namespace OvirtSpm.LvmMetadata.OnDisk;
 
 /// <summary>The checksum of labels, headers and texts: reflected CRC-32, its own start value, no final inversion.</summary>
 /// <remarks>
-/// Polynomial 0xEDB88320 (reversed), start 0xF597A6CF. Check values: empty F597A6CF, "123456789" 4991CF02.
-/// A result is the next start value, so a text in two pieces is summed piece by piece.
-/// A ten-thousand-volume text is 4 MiB and is summed at every commit: carry-less multiplication where there is any.
+/// The polynomial is 0xEDB88320 (reversed), and the start value 0xF597A6CF. Check values: empty F597A6CF, "123456789" 4991CF02. To checksum
+/// data in pieces, pass each result as the next start value. Carry-less multiplication is used where available, because every commit
+/// checksums the whole text, which is 4 MiB for ten thousand volumes.
 /// </remarks>
 public static class LvmCrc
 {
@@ -31,7 +31,7 @@ public static class LvmCrc
         return BySlices(data, start);
     }
 
-    /// <summary>Eight bytes a step through eight tables; the portable way, and the end of the fast one.</summary>
+    /// <summary>Slicing-by-8: the portable implementation, which also finishes the folded one.</summary>
     internal static uint BySlices(ReadOnlySpan<byte> data, uint crc)
     {
         var t = Tables;

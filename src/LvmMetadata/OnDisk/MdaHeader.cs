@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>First 512 bytes of a metadata area: where the live text is.</summary>
+/// <summary>The first 512 bytes of a metadata area, which point to the current text.</summary>
 /// <remarks>
 /// Little-endian.
 /// <code>
@@ -28,7 +28,7 @@ public readonly record struct MdaHeader(long StartBytes, long SizeBytes, TextLoc
     public static ReadOnlySpan<byte> Magic => [0x20, 0x4c, 0x56, 0x4d, 0x32, 0x20, 0x78, 0x5b, 0x35, 0x41, 0x25, 0x72, 0x30, 0x4e, 0x2a, 0x3e];
 
     /// <param name="sector">At least 512 bytes.</param>
-    /// <param name="area">What the label says about this area.</param>
+    /// <param name="area">The area's position according to the label.</param>
     /// <param name="header">Meaningless unless the result is None.</param>
     public static HeaderError TryParse(ReadOnlySpan<byte> sector, DiskArea area, out MdaHeader header)
     {
@@ -59,7 +59,7 @@ public readonly record struct MdaHeader(long StartBytes, long SizeBytes, TextLoc
         {
             return HeaderError.LocationOutsideArea;
         }
-        // Slot 1 is only ever copied back; what it says is nobody's business.
+        // Readers ignore slot 1, so it is not validated.
         _ = TryReadSlot(sector[Slot1At..], (long)size, out var precommitted);
         header = new MdaHeader(area.OffsetBytes, area.SizeBytes, committed, precommitted);
         return HeaderError.None;
@@ -85,7 +85,7 @@ public readonly record struct MdaHeader(long StartBytes, long SizeBytes, TextLoc
         var size = BinaryPrimitives.ReadUInt64LittleEndian(slot[8..]);
         location = new TextLocation(
             (long)offset, (long)size, BinaryPrimitives.ReadUInt32LittleEndian(slot[16..]), BinaryPrimitives.ReadUInt32LittleEndian(slot[20..]));
-        // An ignored or empty slot is never followed, so nothing in it can be wrong.
+        // An ignored or empty slot is never followed, so it needs no validation.
         return location.IsIgnored || location.IsEmpty
             || (offset >= Bytes && offset < (ulong)areaBytes && size is > 0 and <= MaxReadableText && size <= (ulong)areaBytes - Bytes);
     }

@@ -1,12 +1,11 @@
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>The circular part of a metadata area: where a text lies, and where the next one may go.</summary>
+/// <summary>The ring buffer of a metadata area: locates texts, and chooses the position of the next one.</summary>
 /// <remarks>
-/// lvm2's texts start on 512-byte multiples and wrap round to byte 512. Ours start on multiples of <see cref="Alignment"/> and
-/// never wrap: on a 4096-byte-sector device the header shares its sector with the first ring bytes and neighbouring texts share
-/// sectors, so a torn write of one text would damage another.
-/// R4: one text is limited to an eighth of the ring. Beside the live text and the place of the predecessor's
-/// next one, at least four more places of that size do not meet, wherever the live text lies. Takeovers take turns among them.
+/// lvm2's texts start at multiples of 512 bytes and wrap around to byte 512. ovirt-spm's start at multiples of <see cref="Alignment"/> and
+/// never wrap. Otherwise, with 4096-byte sectors, a text could share a sector with the header or another text, and a torn write would
+/// damage both. R4: a text is limited to an eighth of the ring. That always leaves at least four disjoint positions clear of the current
+/// text and the predecessor's next one, and takeovers rotate through them.
 /// </remarks>
 public readonly record struct MetadataRing
 {
@@ -15,7 +14,7 @@ public readonly record struct MetadataRing
     public MetadataRing(long areaBytes, int sectorSize)
     {
         AreaBytes = areaBytes;
-        // 4 KiB even on 512-byte sectors where there is room: 512e disks rewrite 4 KiB underneath.
+        // If there is room, align to 4 KiB even with 512-byte sectors, because 512e disks rewrite 4 KiB internally.
         Alignment = sectorSize > 4096 ? sectorSize : areaBytes >= WideEnoughForPages || sectorSize == 4096 ? 4096 : 512;
         FirstBytes = Alignment;
         LastBytes = areaBytes / Alignment * Alignment;
@@ -25,13 +24,13 @@ public readonly record struct MetadataRing
 
     public int Alignment { get; }
 
-    /// <summary>Where our texts may begin.</summary>
+    /// <summary>The lowest offset at which a new text may start.</summary>
     public long FirstBytes { get; }
 
-    /// <summary>Where they must have ended.</summary>
+    /// <summary>The offset by which a new text must end.</summary>
     public long LastBytes { get; }
 
-    /// <summary>Largest text of ours, closing NUL included.</summary>
+    /// <summary>The maximum size of a new text, including the closing NUL.</summary>
     public long MaxTextBytes => Math.Max(0, (LastBytes - FirstBytes) / 8 / Alignment * Alignment);
 
     /// <summary>The bytes of a text, in order; two pieces when it wraps.</summary>
@@ -43,18 +42,20 @@ public readonly record struct MetadataRing
             : (new RingPiece(text.OffsetBytes, AreaBytes), new RingPiece(MdaHeader.Bytes, MdaHeader.Bytes + (end - AreaBytes)));
     }
 
-    /// <summary>Where the next text goes: behind the live one, else at the front.</summary>
-    /// <param name="live">Null when there is none.</param>
-    /// <param name="sizeBytes">With the closing NUL.</param>
-    /// <param name="takeover">R4: the epoch whose first text this is; leaves out where former writers' texts could be landing right now.</param>
-    /// <param name="spared">R35: from <see cref="Spare"/>.</param>
-    /// <returns>Null when there is no such place.</returns>
+    /// <summary>
+    /// Chooses the offset of the next text: normally after the current one, or at the start of the ring if it does not fit there.
+    /// </summary>
+    /// <param name="live">The current text; null if there is none.</param>
+    /// <param name="sizeBytes">The size, including the closing NUL.</param>
+    /// <param name="takeover">R4: the epoch, if this is its first text. The position then avoids the late writes of former SPMs.</param>
+    /// <param name="spared">R35: ranges to avoid, from <see cref="Spare"/>.</param>
+    /// <returns>Null if the text does not fit.</returns>
     public long? Next(TextLocation? live, long sizeBytes, ulong? takeover = null, ReadOnlySpan<RingPiece> spared = default)
     {
         var needed = RoundUp(sizeBytes);
         if (live is not { IsEmpty: false, IsIgnored: false } text)
         {
-            // R4: a predecessor that saw the same emptiness begins at the front.
+            // R4: a predecessor that also found no text would write at the start of the ring.
             return takeover is { } number ? TurnOf(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)], spared)
                 : Fits(FirstBytes, needed, spared) ? FirstBytes : null;
         }
@@ -66,8 +67,8 @@ public readonly record struct MetadataRing
         var count = 2;
         if (takeover is not null)
         {
-            // R4: its next text starts behind the live one, or at the front when it did not fit there; a stray write may still be
-            // queued in its kernel and would tear ours. From lvm2's 512-byte rounding to ours plus the largest text.
+            // R4: the predecessor's next text may still be in flight. It follows the current one, or is at the start of the ring if it did
+            // not fit. Exclude the range from lvm2's 512-byte boundary to the end of a maximum-size text.
             var from = (second.LengthBytes > 0 ? second.EndBytes : first.EndBytes) / MdaHeader.Bytes * MdaHeader.Bytes;
             taken[count++] = new RingPiece(from, Math.Min(behind + MaxTextBytes, AreaBytes));
             if (behind + MaxTextBytes > LastBytes)
@@ -85,7 +86,7 @@ public readonly record struct MetadataRing
         {
             return behind;
         }
-        // The other places where a gap can begin: the front, and behind each forbidden piece, the ones ahead of the live text first.
+        // Otherwise, try the end of each forbidden range and the start of the ring, and take the first in ring order.
         long? best = null;
         foreach (var piece in forbidden)
         {
@@ -94,7 +95,9 @@ public readonly record struct MetadataRing
         return Better(best, FirstBytes, behind, needed, forbidden);
     }
 
-    /// <summary>R35: a deposed writer's text, and wherever its next two can lie: this copy's header may be one commit behind.</summary>
+    /// <summary>
+    /// R35: the ranges of a deposed SPM's text and its next two texts; two, because this copy's header may be one commit behind.
+    /// </summary>
     public RingPiece[] Spare(long offsetBytes, long sizeBytes)
     {
         var (first, second) = Pieces(new TextLocation(offsetBytes, sizeBytes, 0, 0));
@@ -103,12 +106,11 @@ public readonly record struct MetadataRing
         return [first, second, new(behind, Math.Min(end, AreaBytes)), end > LastBytes ? new(0, FirstBytes + (2 * MaxTextBytes)) : default];
     }
 
-    /// <summary>R4: another place for each epoch of a row.</summary>
+    /// <summary>R4: rotates the position of the first text across successive epochs.</summary>
     /// <remarks>
-    /// Two takeovers may begin from the same live text: the first one's text is still queued when the second writes. In the same place
-    /// it would tear the second's text, which is live by then.
-    /// R35: only one of the two may be interim. So the slots do not depend on what is spared, and an interim SPM, which has fewer
-    /// to choose from, writes at the end of its slot.
+    /// Two takeovers may start from the same text, and the first one's write may land after the second has committed. At the same position,
+    /// it would corrupt the current text. R35: possibly only one of the two is interim, and so has fewer slots to choose from. The slot
+    /// boundaries therefore do not depend on the spared ranges, and an interim SPM writes at the end of its slot.
     /// </remarks>
     private long? TurnOf(ulong epoch, long needed, ReadOnlySpan<RingPiece> forbidden, ReadOnlySpan<RingPiece> spared)
     {

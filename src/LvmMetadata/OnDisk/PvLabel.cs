@@ -4,7 +4,7 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>The sector that says "this is a physical volume", with the header inside it.</summary>
+/// <summary>The label sector that identifies a physical volume, including the PV header.</summary>
 /// <remarks>
 /// Little-endian; 512 bytes in sector 0, 1, 2 or 3, written to sector 1.
 /// <code>
@@ -39,7 +39,7 @@ public sealed record PvLabel(
     public bool IsInUse => (ExtensionFlags & 1) != 0;
 
     /// <param name="sector">Exactly 512 bytes.</param>
-    /// <param name="sectorNumber">Where they were read.</param>
+    /// <param name="sectorNumber">The sector that the bytes were read from.</param>
     public static LabelError TryParse(ReadOnlySpan<byte> sector, long sectorNumber, out PvLabel? label)
     {
         label = null;

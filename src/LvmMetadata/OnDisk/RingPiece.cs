@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>Bytes of a ring, from the start of the metadata area; <c>EndBytes</c> is the first byte after it.</summary>
+/// <summary>A byte range relative to the start of a metadata area; <c>EndBytes</c> is exclusive.</summary>
 public readonly record struct RingPiece(long StartBytes, long EndBytes)
 {
     public long LengthBytes => EndBytes - StartBytes;

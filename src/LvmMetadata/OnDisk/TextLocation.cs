@@ -1,9 +1,9 @@
 namespace OvirtSpm.LvmMetadata.OnDisk;
 
-/// <summary>Where a header says its text is.</summary>
+/// <summary>A header's pointer to a metadata text.</summary>
 /// <param name="OffsetBytes">From the start of the metadata area; 0 means there is no text.</param>
-/// <param name="SizeBytes">With the closing NUL.</param>
-/// <param name="Crc">Over those bytes.</param>
+/// <param name="SizeBytes">The size, including the closing NUL.</param>
+/// <param name="Crc">The checksum of the text, including the NUL.</param>
 /// <param name="Flags">Bit 0: ignored.</param>
 public readonly record struct TextLocation(long OffsetBytes, long SizeBytes, uint Crc, uint Flags)
 {

@@ -3,10 +3,10 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>A group as a file holds it: a text from the disk, or what <c>vgcfgbackup</c> writes.</summary>
+/// <summary>Parses a group from a file, in either the on-disk or the <c>vgcfgbackup</c> format.</summary>
 /// <remarks>
-/// On the disk the group stands first; in a backup contents, version and description do, and the group's lines are indented and
-/// commented. Nothing of either is lost: unknown keys, white space and comments inside the group are kept as they are.
+/// On disk, the group's section comes first; in a backup, it follows the contents, version and description keys, and is indented and
+/// commented. Unknown keys, white space and comments inside the group are preserved.
 /// </remarks>
 public static class BackupText
 {

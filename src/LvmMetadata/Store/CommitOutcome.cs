@@ -2,14 +2,14 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Every way a commit ends.</summary>
+/// <summary>The outcome of a commit.</summary>
 public abstract record CommitOutcome
 {
     private CommitOutcome()
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use in messages.</summary>
     public sealed override string ToString() => this switch
     {
         Committed done => $"committed: {done.Group}",
@@ -19,15 +19,20 @@ public abstract record CommitOutcome
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
-    /// <summary>Durable in every used copy, and the deadline still held afterwards (R1).</summary>
+    /// <summary>The commit was durable in every used copy before the deadline (R1).</summary>
     public sealed record Committed(VolumeGroup Group) : CommitOutcome;
 
-    /// <summary>Provably no byte was written.</summary>
+    /// <summary>No header was written, so nothing was committed. The journal block and unreferenced texts may have been written.</summary>
     public sealed record NotIssued(string Reason) : CommitOutcome;
 
-    /// <summary>Some byte was issued, then the write failed or the deadline passed: it may or may not take effect. R6: this store writes no more in this epoch.</summary>
+    /// <summary>
+    /// A write was issued, and then I/O failed or the term ended, so the commit may or may not take effect. R6: this store writes no more
+    /// in this epoch.
+    /// </summary>
     public sealed record Unknown(string Reason) : CommitOutcome;
 
-    /// <summary>Somebody else changed the metadata. Nothing of ours took effect; see <see cref="MetadataStore.AdoptForeignAsync"/>.</summary>
+    /// <summary>
+    /// Another writer changed the metadata, and this commit did not take effect; see <see cref="MetadataStore.AdoptForeignAsync"/>.
+    /// </summary>
     public sealed record ForeignWrite(string Found) : CommitOutcome;
 }

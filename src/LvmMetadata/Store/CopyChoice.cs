@@ -2,11 +2,11 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Which of the copies that were read is the group.</summary>
+/// <summary>Selects the current text among the metadata copies.</summary>
 internal static class CopyChoice
 {
-    /// <summary>S2, R5: highest (epoch, seqno) over all copies. Marks the others in <paramref name="reports"/>.</summary>
-    /// <returns>Null when there is none, or when the newest cannot be told.</returns>
+    /// <summary>S2, R5: selects the highest (epoch, seqno), and marks stale or conflicting copies in <paramref name="reports"/>.</summary>
+    /// <returns>Null if no copy is usable, or the choice is ambiguous.</returns>
     public static VolumeGroup? Choose(List<VolumeGroup?> groups, List<CopyReport> reports, List<string> problems)
     {
         var best = groups.MaxBy(group => group?.Version);
@@ -43,7 +43,7 @@ internal static class CopyChoice
             }
             else if (!reports[i].Text.Span.SequenceEqual(newest.Span))
             {
-                // Two writers wrote the same number: one of the two contents was never acknowledged, and nothing says which.
+                // Two writers used the same version. One text was never acknowledged, but there is no way to tell which.
                 reports[i] = reports[i] with { State = new CopyState.BadText($"its content differs from the other copy's, with the same {group.Version}") };
                 problems.Add(reports[i].Describe() + "; compare both copies and rewrite the wrong one");
                 ambiguous = true;

@@ -6,7 +6,9 @@ namespace OvirtSpm.LvmMetadata.Store;
 /// <summary>Reads one metadata copy: header, text, and the header again.</summary>
 internal static class CopyReader
 {
-    /// <summary>A writer commits about once a millisecond at most; a text takes less than that to read.</summary>
+    /// <summary>
+    /// How often to retry when a commit overlaps the read. Commits are at least about a millisecond apart, and a read usually takes less.
+    /// </summary>
     private const int MaxAttempts = 16;
 
     /// <param name="known">A text already parsed, so that the second copy of the same bytes is not parsed again.</param>
@@ -24,7 +26,7 @@ internal static class CopyReader
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var read = await ReadOnceAsync(pv, area, first, known);
-            // A reader that races a writer sees torn things that are whole a moment later: believe only what stays.
+            // A read that races with a writer may be torn. Require an unchanged header, and report damage only if it is seen twice.
             var again = await HeaderRead.ReadAsync(pv, area, sector);
             var moved = again.Error != first.Error || again.Header.Committed != first.Header.Committed;
             first = again;
@@ -87,7 +89,7 @@ internal static class CopyReader
         return text;
     }
 
-    /// <summary>Any byte range, by whole sectors. lvm2's texts may start at any byte.</summary>
+    /// <summary>Reads an unaligned range through whole sectors, because lvm2's texts need not be sector-aligned.</summary>
     private static async ValueTask ReadPieceAsync(IPvArea pv, long offset, Memory<byte> destination)
     {
         var start = offset / pv.SectorSize * pv.SectorSize;

@@ -2,7 +2,7 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>What to think of one metadata copy.</summary>
+/// <summary>The state of one metadata copy.</summary>
 public abstract record CopyState
 {
     private CopyState()
@@ -17,13 +17,13 @@ public abstract record CopyState
         public override string Describe() => "current";
     }
 
-    /// <summary>Whole, but older than another copy.</summary>
+    /// <summary>Intact, but older than another copy.</summary>
     public sealed record Stale(MetadataVersion Version) : CopyState
     {
         public override string Describe() => $"stale: {Version}";
     }
 
-    /// <summary>Switched off by its flag; its text is never read.</summary>
+    /// <summary>The header has the ignore flag, so the text is not read.</summary>
     public sealed record Ignored : CopyState
     {
         public override string Describe() => "ignored: not used by this volume group's settings";
@@ -35,13 +35,15 @@ public abstract record CopyState
         public override string Describe() => "empty: the area was prepared but holds no volume group";
     }
 
-    /// <summary>The header cannot be believed, twice.</summary>
+    /// <summary>The header is invalid or keeps changing, or the area does not fit on the device.</summary>
     public sealed record BadHeader(string Reason) : CopyState
     {
         public override string Describe() => $"bad header: {Reason}";
     }
 
-    /// <summary>The header is good, the text it points at is torn, corrupt or not a volume group, twice.</summary>
+    /// <summary>
+    /// The header is valid, but its text is corrupt, is not a volume group, or conflicts with another copy of the same version.
+    /// </summary>
     public sealed record BadText(string Reason) : CopyState
     {
         public override string Describe() => $"bad text: {Reason}";

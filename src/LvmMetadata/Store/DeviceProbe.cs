@@ -2,7 +2,7 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Tells what a device already carries, so that nothing is overwritten unasked.</summary>
+/// <summary>Detects existing data on a device, so that it is not overwritten by accident.</summary>
 public static class DeviceProbe
 {
     private const long MiB = 1 << 20, DomainAreaBytes = 128 * MiB, FirstAreaAt = 4096, LargestExtentBytes = 1024 * MiB;
@@ -64,7 +64,7 @@ public static class DeviceProbe
         var found = new List<FoundSignature>();
         for (var sector = 0; sector < PvLabel.ScanSectors && (sector + 1) * PvLabel.SectorBytes <= head.Length; sector++)
         {
-            // A label with a wrong checksum is a damaged one, perhaps of data worth having: report it, too.
+            // Report a label even if its checksum is wrong, because a damaged volume may still hold valuable data.
             if (head.Slice(sector * PvLabel.SectorBytes, 8).SequenceEqual("LABELONE"u8))
             {
                 found.Add(new FoundSignature("LVM2 physical volume", sector * PvLabel.SectorBytes, PvLabel.SectorBytes));
@@ -88,7 +88,7 @@ public static class DeviceProbe
         return found;
     }
 
-    /// <summary>The boot signature alone is no partition table (boot code and FAT carry it, too); an entry with a type and a length is.</summary>
+    /// <summary>Requires an entry with a type and a length, because boot code and FAT have the boot signature, too.</summary>
     private static bool HasPartitions(ReadOnlySpan<byte> head)
     {
         if (head.Length < 512 || head[510] != 0x55 || head[511] != 0xaa)

@@ -1,11 +1,11 @@
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Memory that direct I/O takes as it is: pinned, beginning on a page.</summary>
+/// <summary>Pinned, page-aligned buffers for direct I/O.</summary>
 internal static class DiskMemory
 {
     private const int Page = 4096;
 
-    /// <summary>Lent pieces have a power of two of pages, up to this.</summary>
+    /// <summary>The largest pooled buffer. Pooled sizes are powers of two.</summary>
     private const int MostLentBytes = 64 << 10;
     private const int MostKept = 8;
 
@@ -20,15 +20,17 @@ internal static class DiskMemory
         return array.AsMemory(skip, bytes);
     }
 
-    /// <summary>For a read: what is in it is of somebody else. Every look at the metadata takes some, and pinned memory is collected late.</summary>
-    /// <returns>At least so many bytes.</returns>
+    /// <summary>
+    /// Rents a buffer that is not zeroed. Buffers are pooled because every metadata poll needs one, and pinned memory is collected late.
+    /// </summary>
+    /// <returns>A buffer of at least the requested size.</returns>
     public static Memory<byte> Rent(int bytes)
     {
         var size = (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)Math.Max(bytes, Page));
         return size > MostLentBytes ? Allocate(bytes) : Kept(size) is { Count: > 0 } pieces ? pieces.Pop() : Allocate(size);
     }
 
-    /// <summary>Only what no device has any more: never after a read that failed.</summary>
+    /// <summary>Returns a buffer to the pool. Never call this after failed I/O, because the device may still be using the buffer.</summary>
     public static void Return(Memory<byte> memory)
     {
         if (memory.Length <= MostLentBytes && System.Numerics.BitOperations.IsPow2(memory.Length) && memory.Length >= Page

@@ -2,11 +2,11 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>R22: may a text that somebody else wrote be taken over?</summary>
+/// <summary>R22: checks whether a text that another program wrote may be adopted.</summary>
 public static class ForeignCheck
 {
     /// <summary>Every acknowledged segment must still be there, at the same place.</summary>
-    /// <returns>What is lost, for people; null when nothing is.</returns>
+    /// <returns>A description of the first loss; null if nothing is lost.</returns>
     public static string? AcknowledgedSegmentsKept(VolumeGroup acknowledged, VolumeGroup found)
     {
         foreach (var volume in acknowledged.LogicalVolumes)
@@ -39,7 +39,7 @@ public static class ForeignCheck
         var index = 0;
         foreach (var segment in volume.Segments)
         {
-            // lvm2 joins neighbouring segments: compare place by place, not segment by segment.
+            // Compare by extent position, because lvm2 joins adjacent segments.
             for (var at = segment.StartExtent; at < segment.EndExtent;)
             {
                 while (index < other.Segments.Length && other.Segments[index].EndExtent <= at)

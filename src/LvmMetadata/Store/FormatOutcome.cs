@@ -8,7 +8,7 @@ public abstract record FormatOutcome
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use in messages.</summary>
     public sealed override string ToString() => this switch
     {
         Created born => $"created: {born.Group}",
@@ -19,9 +19,9 @@ public abstract record FormatOutcome
 
     public sealed record Created(VolumeGroup Group) : FormatOutcome;
 
-    /// <summary>Options that make no sense, or a device too small. Nothing was written.</summary>
+    /// <summary>The options are invalid, or the device is too small. Nothing was written.</summary>
     public sealed record Refused(string Reason) : FormatOutcome;
 
-    /// <summary>The device carries something. Nothing was written.</summary>
+    /// <summary>The device contains data. Nothing was written.</summary>
     public sealed record NotEmpty(IReadOnlyList<FoundSignature> Found) : FormatOutcome;
 }

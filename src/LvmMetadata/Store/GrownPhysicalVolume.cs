@@ -4,15 +4,15 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>A device of a group that became larger, before the group's text says so.</summary>
+/// <summary>Updates the label and metadata areas of an enlarged device, before a commit adds its new extents.</summary>
 /// <remarks>
-/// The second metadata area lies at the device's end, as lvm2 has it, and so does the space that is new. It is made again at the new end, with
-/// the very text that is current, then the label names it instead of the old one, and only then a text may give away what the old one lay on:
+/// The second metadata area is at the end of the device, where the new space begins. It is recreated at the new end with the current text,
+/// and the label is then pointed to it. Only after that may a commit turn the old area into extents:
 /// <code>
-/// written                    a crash after it leaves
-/// new area: text, header     bytes that nobody reads
-/// label                      two current copies, the old area unused; asking again goes on
-/// text with more extents     (a commit)
+/// step                       state after a crash
+/// new area: text, header     unreferenced data
+/// label                      two current copies and an unused old area; a retry continues
+/// text with more extents     as for any commit
 /// </code>
 /// </remarks>
 public sealed class GrownPhysicalVolume
@@ -30,8 +30,8 @@ public sealed class GrownPhysicalVolume
 
     public PvExtents Extents { get; }
 
-    /// <param name="known">What the text says of it.</param>
-    /// <returns>Null with why it is left as it is; both null when there is no room for another extent.</returns>
+    /// <param name="known">The physical volume as the metadata describes it.</param>
+    /// <returns>The prepared device, or the reason why it cannot grow. Both are null if there is no room for another extent.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<(GrownPhysicalVolume? Volume, string? Problem)> PrepareAsync(
         IPvArea pv, PhysicalVolume known, long extentSizeBytes, long metadataAreaBytes)
@@ -63,7 +63,7 @@ public sealed class GrownPhysicalVolume
         }
         if (two != second && second.OffsetBytes < two.OffsetBytes + two.SizeBytes)
         {
-            // The live copy would be written over while it is the one that counts.
+            // Writing the new area would overwrite the copy that the label still points to.
             return (null,
                 $"{pv.Name} did not grow enough: the new location of its metadata area would overlap the current one at byte " +
                 $"{two.OffsetBytes}. Make it at least {two.SizeBytes} bytes larger than it was");
@@ -71,9 +71,9 @@ public sealed class GrownPhysicalVolume
         return (new GrownPhysicalVolume(pv, label, one, second, new PvExtents(size, layout.ExtentStartBytes, layout.ExtentCount)), null);
     }
 
-    /// <summary>Everything but the group's text. Repeating it is harmless.</summary>
-    /// <param name="current">The text that every copy of this device names, closing NUL included; empty where its areas are ignored.</param>
-    /// <returns>False when the guard let a write through no more.</returns>
+    /// <summary>Writes the new metadata area and the label, but commits nothing. Idempotent.</summary>
+    /// <param name="current">The current text, including its closing NUL; empty if the device's areas are ignored.</param>
+    /// <returns>False if the guard rejected a write.</returns>
     public async ValueTask<bool> WriteAsync(IWriteGuard guard, ReadOnlyMemory<byte> current)
     {
         if (label.MetadataAreas[1] == second)
@@ -99,12 +99,12 @@ public sealed class GrownPhysicalVolume
         {
             return false;
         }
-        // Durable before the label names it: a copy that is named and not there would be one copy less.
+        // The new area must be durable before the label points to it, or a crash would lose a copy.
         await pv.FlushAsync();
         var head = DiskMemory.Allocate(Math.Max(HeaderBytes, pv.SectorSize));
         await pv.ReadAsync(0, head);
         (label with { DeviceSizeBytes = Extents.DeviceBytes, MetadataAreas = [first, second] }).Format(head.Span[((int)label.Sector * PvLabel.SectorBytes)..]);
-        // One sector of the device: the label is the old one or the new one.
+        // Write a single sector, so that the label changes atomically.
         var sector = (int)label.Sector * PvLabel.SectorBytes / pv.SectorSize * pv.SectorSize;
         if (!await IssueAsync(guard, sector, head.Slice(sector, pv.SectorSize)))
         {

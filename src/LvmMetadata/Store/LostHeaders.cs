@@ -3,13 +3,15 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>R6b: names a text in the headers again that no header names any more.</summary>
+/// <summary>R6b: points the headers back to an intact text that they have lost.</summary>
 public static class LostHeaders
 {
-    /// <param name="read">As the areas were found.</param>
-    /// <param name="text">Taken only when every byte of it is there: checksum, group and version agree.</param>
-    /// <returns>Null when it was named again; otherwise why not. <see cref="string.Empty"/>: it is not there any more.</returns>
-    /// <exception cref="IOException">A device failed; what was written may land. Naming it again is harmless.</exception>
+    /// <param name="read">The current state of the metadata areas.</param>
+    /// <param name="text">The text to restore. It is used only if its checksum, group and version match.</param>
+    /// <returns>
+    /// Null on success, <see cref="string.Empty"/> if no intact copy of the text exists, and otherwise the guard's objection.
+    /// </returns>
+    /// <exception cref="IOException">A device failed, and a header write may still land. The call can be repeated.</exception>
     public static async ValueTask<string?> NameAsync(
         IReadOnlyList<IPvArea> pvs, VolumeGroupRead read, NamedText text, LvmUuid group, IWriteGuard guard)
     {
@@ -27,7 +29,7 @@ public static class LostHeaders
         {
             return "";
         }
-        // R25: the lease on the disk, directly before a header.
+        // R25: reread the lease immediately before writing a header.
         if (await guard.ConfirmAsync() is { } objection)
         {
             return objection;
@@ -35,7 +37,7 @@ public static class LostHeaders
         foreach (var (copy, at) in whole)
         {
             var header = await MetadataWriter.HeaderSectorAsync(copy, at, DiskMemory.Allocate(copy.HeaderWriteBytes));
-            // R2: one after the other, the deadline read before each.
+            // R2: write the headers one at a time, and check the deadline before each.
             if (guard.Issue(() => copy.Pv.WriteAsync(copy.Area.OffsetBytes, header)) is not { } writing)
             {
                 return "the lease's deadline passed";
@@ -47,7 +49,7 @@ public static class LostHeaders
     }
 
     /// <summary>Reads such a text without writing anything.</summary>
-    /// <returns>Null if no area has all of it.</returns>
+    /// <returns>Null if no area has an intact copy.</returns>
     public static async ValueTask<VolumeGroup?> FindAsync(IReadOnlyList<IPvArea> pvs, VolumeGroupRead read, NamedText text, LvmUuid group)
     {
         VolumeGroup? found = null;

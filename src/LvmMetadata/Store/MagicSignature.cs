@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Bytes at a fixed place that say what a device carries.</summary>
+/// <summary>Magic bytes at a fixed offset that identify a device's contents.</summary>
 /// <param name="OffsetBytes">From the start, or from the end when negative.</param>
 internal sealed record MagicSignature(string What, long OffsetBytes, byte[] Magic)
 {

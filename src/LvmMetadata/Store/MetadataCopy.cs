@@ -2,8 +2,8 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>One used metadata area, and what its slot 0 says as far as this writer knows.</summary>
-/// <param name="Location">Null while its header cannot be believed.</param>
+/// <summary>A metadata area in use, with the last value of its slot 0 that this writer knows.</summary>
+/// <param name="Location">Null while the header is invalid.</param>
 internal sealed record MetadataCopy(IPvArea Pv, DiskArea Area, TextLocation? Location)
 {
     public MetadataRing Ring { get; } = new(Area.SizeBytes, Pv.SectorSize);
@@ -13,7 +13,7 @@ internal sealed record MetadataCopy(IPvArea Pv, DiskArea Area, TextLocation? Loc
 
     public string Where => $"{Pv.Name}, metadata area at byte {Area.OffsetBytes}";
 
-    /// <summary>The areas a commit must reach: all that are not switched off and that lie on their device.</summary>
+    /// <summary>The areas that a commit must write: all that are not ignored and fit on their device.</summary>
     public static List<MetadataCopy> From(IReadOnlyList<IPvArea> pvs, VolumeGroupRead read)
     {
         var copies = new List<MetadataCopy>();

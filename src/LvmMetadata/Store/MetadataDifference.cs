@@ -2,11 +2,11 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>In what two texts of one group differ, for people.</summary>
+/// <summary>Describes the differences between two texts of one group.</summary>
 public static class MetadataDifference
 {
-    /// <param name="most">So many lines at most; the last one says how many are left out.</param>
-    /// <returns>Empty when both say the same, whatever their numbers and time stamps are.</returns>
+    /// <param name="most">The maximum number of lines. If there are more, the last gives the number omitted.</param>
+    /// <returns>Empty if the texts differ only in their seqno, tripwire key value or trailer.</returns>
     public static IReadOnlyList<string> Between(VolumeGroup newer, VolumeGroup older, int most = 20)
     {
         var lines = new List<string>();

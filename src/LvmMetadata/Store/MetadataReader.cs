@@ -3,13 +3,15 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Reads the newest believable metadata and says which copies disagree.</summary>
+/// <summary>Reads the newest valid metadata, and reports the copies that disagree with it.</summary>
 public static class MetadataReader
 {
     /// <param name="pvs">All physical volumes of the group; devices without a label are reported.</param>
-    /// <param name="notBelow">R5: never believe anything older than what was already seen.</param>
-    /// <param name="othersElsewhere">Physical volumes of the group that are not given are no problem: their metadata areas are ignored, as
-    /// oVirt has it, and somebody else looks after their extents.</param>
+    /// <param name="notBelow">R5: the newest version seen so far. Older metadata is rejected.</param>
+    /// <param name="othersElsewhere">
+    /// Allow physical volumes other than the first to be omitted. In oVirt's layout their metadata areas are ignored; the caller is
+    /// responsible for checking their extents.
+    /// </param>
     /// <exception cref="IOException">A device failed.</exception>
     public static async ValueTask<VolumeGroupRead> ReadAsync(
         IReadOnlyList<IPvArea> pvs, MetadataVersion? notBelow = null, bool othersElsewhere = false)
@@ -41,12 +43,12 @@ public static class MetadataReader
         var best = CopyChoice.Choose(groups, reports, problems);
         if (problems.Count > 0 && labels is [{ MetadataAreas: [_, var second] }, ..] && await PvScan.HasMovedAsync(pvs[0], second))
         {
-            // R42: the copy was moved during this read, and its former place may be a volume's by now.
+            // R42: the copy was moved during this read, and its old location may already belong to a volume.
             return await ReadAsync(pvs, notBelow, othersElsewhere);
         }
         if (best is not null && notBelow is { } floor && best.Version < floor)
         {
-            // R5: a device that answers with the past (a stale path, a restored snapshot) must not take back what was acknowledged.
+            // R5: old metadata from a stale path or a restored snapshot must not undo acknowledged changes.
             problems.Add($"the newest metadata on disk is {best.Version}, but {floor} was seen before: the device is stale or was restored from a copy. Its metadata is not used");
             best = null;
         }
@@ -64,7 +66,7 @@ public static class MetadataReader
         };
     }
 
-    /// <summary>Reads headers only. True when any of them is not what <paramref name="known"/> says: then read again.</summary>
+    /// <summary>Reads only the headers, and returns true if any differs from <paramref name="known"/>.</summary>
     /// <exception cref="IOException">A device failed.</exception>
     public static async ValueTask<bool> PollAsync(IReadOnlyList<IPvArea> pvs, VolumeGroupRead known)
     {
@@ -92,7 +94,7 @@ public static class MetadataReader
             : read.Error == HeaderError.None;
     }
 
-    /// <returns>What the devices lack for this group, for people; or null.</returns>
+    /// <returns>Why the devices cannot hold this group; null if they can.</returns>
     internal static string? DeviceProblem(VolumeGroup group, IReadOnlyList<IPvArea> pvs, IReadOnlyList<PvLabel?> labels, bool othersElsewhere)
     {
         var problems = new List<string>();
@@ -100,7 +102,10 @@ public static class MetadataReader
         return problems.Count == 0 ? null : string.Join("; ", problems);
     }
 
-    /// <summary>Nobody else checks that the extents fit the device; a volume beyond its end would fail at the guest's first write.</summary>
+    /// <summary>
+    /// Checks that the devices are present and their extents fit. lvm2 does not enforce the size, and writes beyond a device's end would
+    /// fail.
+    /// </summary>
     private static void CheckDevices(VolumeGroup group, IReadOnlyList<IPvArea> pvs, List<PvLabel?> labels, List<string> problems, bool othersElsewhere)
     {
         foreach (var pv in group.PhysicalVolumes)

@@ -3,7 +3,7 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>The one writer of a group's metadata. One call at a time; a second one in flight throws (R2).</summary>
+/// <summary>The only writer of a group's metadata. Calls must not overlap; a concurrent call throws (R2).</summary>
 public sealed class MetadataStore
 {
     private readonly IReadOnlyList<IPvArea> pvs;
@@ -36,11 +36,11 @@ public sealed class MetadataStore
     /// <summary>Epoch this store may commit in; null before a takeover and after an unknown outcome (R6).</summary>
     public ulong? Epoch { get; private set; }
 
-    /// <summary>Texts by other writers that were met since this store was opened.</summary>
+    /// <summary>The number of foreign texts found since this store was opened.</summary>
     public long ForeignWritesSeen { get; private set; }
 
     /// <param name="pvs">All physical volumes of the group.</param>
-    /// <param name="clock">Time stamps in the text.</param>
+    /// <param name="clock">Supplies the time stamps in the text.</param>
     /// <param name="host">This host's name in the text.</param>
     /// <param name="othersElsewhere">As in <see cref="MetadataReader.ReadAsync"/>.</param>
     /// <exception cref="IOException">A device failed.</exception>
@@ -53,9 +53,14 @@ public sealed class MetadataStore
     }
 
     /// <summary>The first commit of an epoch: R3, R4, R5, R22. Must precede every <see cref="CommitAsync"/>.</summary>
-    /// <param name="known">What this host knows to have been acknowledged, from before this store was opened.</param>
-    /// <param name="check">Judges a foreign text: (acknowledged, found) to the objection or null. Default: <see cref="ForeignCheck"/>.</param>
-    /// <param name="journal">R18: asked with the text that is taken over, directly before the first write; what it gives is told of every commit.</param>
+    /// <param name="known">The metadata that this host knew to be acknowledged before this store was opened.</param>
+    /// <param name="check">
+    /// Validates a foreign text: takes the acknowledged and the found group, and returns an objection or null. The default is
+    /// <see cref="ForeignCheck"/>.
+    /// </param>
+    /// <param name="journal">
+    /// R18: called with the text being taken over, before the first write. It returns the journal for this epoch's commits.
+    /// </param>
     public async ValueTask<TakeOverOutcome> TakeOverAsync(
         IWriteGuard guard, KnownGroup? known = null, Func<VolumeGroup, VolumeGroup, string?>? check = null,
         Func<VolumeGroup, ValueTask<TakeOverBasis>>? journal = null)
@@ -96,7 +101,7 @@ public sealed class MetadataStore
             }
             (writer.Journal, writer.Spared) = (basis.Journal, basis.Spared);
         }
-        // R3: so that the order of seqnos agrees with the order of epochs, whatever the predecessor still gets written.
+        // R3: leave a gap, so that seqno order matches epoch order even if a predecessor's late write lands.
         if (TakeOverRules.FirstSeqno(read, guard.Epoch) is not { } seqno)
         {
             return new TakeOverOutcome.NotIssued("the group's sequence numbers are exhausted; recreate the group");
@@ -104,8 +109,10 @@ public sealed class MetadataStore
         return await RollForwardAsync(read, found, seqno, guard, $"take over with epoch {guard.Epoch}", isFirst: true, reapply);
     }
 
-    /// <summary>Makes a kept text current again, whatever is on the disk now: the first commit of an epoch. Nobody may use a volume meanwhile.</summary>
-    /// <param name="kept">With the same devices as the group on the disk.</param>
+    /// <summary>
+    /// Restores a saved text as the first commit of an epoch, replacing the group's current metadata. No volume may be in use.
+    /// </summary>
+    /// <param name="kept">The saved group, which must match the devices.</param>
     public static async ValueTask<TakeOverOutcome> RestoreAsync(
         IReadOnlyList<IPvArea> pvs, VolumeGroup kept, IWriteGuard guard, TimeProvider clock, string host, bool othersElsewhere = false)
     {
@@ -123,13 +130,13 @@ public sealed class MetadataStore
     }
 
     /// <param name="draft">Based on <see cref="Current"/>.</param>
-    /// <param name="description">What it does, for people who read the text.</param>
+    /// <param name="description">A description of the change, which is recorded in the text.</param>
     public async ValueTask<CommitOutcome> CommitAsync(VolumeGroupDraft draft, IWriteGuard guard, string description)
     {
         using var _ = Enter();
         if (poisonedEpoch is { } poisoned && guard.Epoch <= poisoned)
         {
-            // R6: the unknown write may still land; a second one beside it could be overtaken by it.
+            // R6: the write with the unknown outcome may still land, and could revert a later commit.
             return new CommitOutcome.NotIssued(PoisonedReason(poisoned));
         }
         if (Epoch != guard.Epoch)
@@ -148,7 +155,10 @@ public sealed class MetadataStore
         return Note(await writer.WriteAsync(copies, next, guard, isFirst: false), guard);
     }
 
-    /// <summary>After <see cref="CommitOutcome.ForeignWrite"/>: reads again, checks (R22) and goes on above what was found.</summary>
+    /// <summary>
+    /// Recovers from a <see cref="CommitOutcome.ForeignWrite"/>: rereads the metadata, and commits either the text in memory (R6) or the
+    /// validated foreign one (R22) with a higher seqno.
+    /// </summary>
     /// <param name="check">As in <see cref="TakeOverAsync"/>.</param>
     public async ValueTask<TakeOverOutcome> AdoptForeignAsync(IWriteGuard guard, Func<VolumeGroup, VolumeGroup, string?>? check = null)
     {
@@ -161,7 +171,7 @@ public sealed class MetadataStore
         var highest = read.Copies.Select(copy => copy.Version?.Epoch ?? 0).DefaultIfEmpty().Max();
         if (highest > guard.Epoch)
         {
-            // R6: a higher epoch means another host leads: step down.
+            // R6: a higher epoch means that another host is SPM, so step down.
             Epoch = null;
             return new TakeOverOutcome.EpochNotAbove(highest);
         }
@@ -183,7 +193,7 @@ public sealed class MetadataStore
                 return new TakeOverOutcome.ForeignRefused(ForeignReason(found, reason));
             }
         }
-        // R6: an older text of ours came back (a stale write landed): rewrite from memory. A newer foreign one: go on from it.
+        // R6: after a stale write, rewrite the text from memory; after a foreign write, continue from the foreign text.
         var seqno = Math.Max(read.Copies.Max(copy => copy.Version?.Seqno ?? 0), Current.Seqno);
         if (seqno == uint.MaxValue)
         {
@@ -194,7 +204,7 @@ public sealed class MetadataStore
         return settled is TakeOverOutcome.TakenOver taken ? taken with { Restored = isOurs } : settled;
     }
 
-    /// <summary>Tells a late write of a former SPM from a commit of another program. Writes nothing.</summary>
+    /// <summary>Distinguishes a former SPM's late write (true) from another program's commit. Writes nothing.</summary>
     public async ValueTask<bool> HasOnlyOwnTextsAsync()
     {
         using var _ = Enter();
@@ -203,8 +213,8 @@ public sealed class MetadataStore
 
     private bool IsOwn(VolumeGroup found) => found.HasTripwire && found.Version <= Current.Version;
 
-    /// <summary>R6: reads headers only.</summary>
-    /// <returns>What somebody else wrote since, for people; null when nobody did. Then <see cref="AdoptForeignAsync"/> puts it right.</returns>
+    /// <summary>R6: checks the headers for stale or foreign writes, without reading the texts.</summary>
+    /// <returns>A description of the change, which <see cref="AdoptForeignAsync"/> then handles; null if there is none.</returns>
     /// <exception cref="IOException">A device failed.</exception>
     public async ValueTask<string?> ScrubAsync()
     {
@@ -235,7 +245,7 @@ public sealed class MetadataStore
         {
             why = failure.Message;
         }
-        // R6: the label may name either place.
+        // R6: the label may point to either location.
         (poisonedEpoch, Epoch) = (guard.Epoch, null);
         return new CommitOutcome.Unknown(why);
     }
@@ -258,7 +268,7 @@ public sealed class MetadataStore
         copies = MetadataCopy.From(pvs, read);
         if (copies.Count < 2)
         {
-            // R5: with a single copy a torn header leaves nothing.
+            // R5: with a single copy, a torn header would leave no metadata.
             return new TakeOverOutcome.NotIssued(
                 $"the group has {copies.Count} active metadata copies, but writing requires 2: " +
                 "create the group with two, or enable one with pvchange --metadataignore n");
@@ -272,7 +282,7 @@ public sealed class MetadataStore
         switch (Note(await writer.WriteAsync(copies, next, guard, isFirst), guard))
         {
             case CommitOutcome.Committed:
-                Epoch = next.Epoch; // none when the group was left to others: nothing of this store follows
+                Epoch = next.Epoch; // null after LeaveToOthers, which prevents further commits
                 return new TakeOverOutcome.TakenOver(next, behind);
             case CommitOutcome.NotIssued { Reason: var reason }:
                 return new TakeOverOutcome.NotIssued(reason);

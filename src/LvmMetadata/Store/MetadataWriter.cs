@@ -3,12 +3,12 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>S3: brings one text to disk, in the one order that leaves the old or the new group readable at every instant.</summary>
+/// <summary>S3: writes a metadata text in an order that keeps either the old or the new group readable at all times.</summary>
 internal sealed class MetadataWriter
 {
     private Memory<byte> text;
 
-    /// <summary>For looks at the headers, which come every second; one at a time, like everything of a store.</summary>
+    /// <summary>The reused buffer for header checks, which run every second and never overlap.</summary>
     private Memory<byte> header;
 
     /// <summary>Null where no journal is kept.</summary>
@@ -17,13 +17,12 @@ internal sealed class MetadataWriter
     /// <summary>R35: a deposed writer's text in each copy.</summary>
     public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Spared { get; set; } = [];
 
-    /// <param name="copies">All used copies; on success each knows its new place.</param>
+    /// <param name="copies">All copies in use; on success, they are updated with the new locations.</param>
     /// <param name="isFirst">R4: the first text of an epoch.</param>
     /// <remarks>
-    /// R2: text 1, text 2, flush, header 1, flush, header 2, flush; never two of them at once. A crash before header 1 leaves the old
-    /// group in both copies, a crash after it the new one in at least one, and lvm2 as well as we take the newer. Written side by side, texts of
-    /// 4 MB gained nothing that could be told from noise. Where devices force single writes, each write is durable when it returns, in the same order,
-    /// and nothing is flushed.
+    /// R2: the order is journal block, text 1, text 2, flush, header 1, flush, header 2, flush, with one write at a time. A crash before
+    /// header 1 leaves the old group in both copies. A later one leaves the new group in at least one, and both lvm2 and ovirt-spm select
+    /// the newer. Writing 4 MB texts in parallel is not measurably faster. With FUA, the order is the same, but the flushes are omitted.
     /// </remarks>
     public async ValueTask<CommitOutcome> WriteAsync(List<MetadataCopy> copies, VolumeGroup next, IWriteGuard guard, bool isFirst)
     {
@@ -31,7 +30,7 @@ internal sealed class MetadataWriter
         var places = new long[copies.Count];
         for (var i = 0; i < copies.Count; i++)
         {
-            // R4: one text is limited to a share of the ring, so that there is always room beside the live one and a stray one.
+            // R4: a text is limited to a share of the ring, so that there is always room beside the current text and a late one.
             var ring = copies[i].Ring;
             var spared = i < Spared.Count ? ring.Spare(Spared[i].OffsetBytes, Spared[i].SizeBytes) : [];
             if (size > ring.MaxTextBytes || ring.Next(copies[i].Location, size, isFirst ? guard.Epoch : null, spared) is not { } place)
@@ -43,21 +42,20 @@ internal sealed class MetadataWriter
         }
         var crc = Render(next, size);
         var issued = false;
-        // The first text of an epoch rests on what a predecessor wrote, and may not have flushed.
+        // An epoch's first commit always flushes, because it builds on a predecessor's writes, which may not be durable.
         var forced = !isFirst && copies.TrueForAll(copy => copy.Pv.ForcesWrites);
         ValueTask? Issue(IPvArea pv, long offsetBytes, ReadOnlyMemory<byte> bytes) =>
             guard.Issue(() => forced ? pv.WriteForcedAsync(offsetBytes, bytes) : pv.WriteAsync(offsetBytes, bytes));
         try
         {
-            // Somebody may have committed since this change was made; its text must not be overwritten (one writer's next text
-            // lies where the other's does).
+            // If another writer has committed meanwhile, its text is where this one would go, and must not be overwritten.
             if (await FindForeignAsync(copies) is { } foreign)
             {
                 return new CommitOutcome.ForeignWrite(foreign);
             }
             if (Journal is { } journal)
             {
-                // R6b: what is given away is named in the journal before the texts' flush, which makes both durable.
+                // R6b: record the allocations in the journal first. The flush of the texts makes both durable.
                 if (journal.Note(next, size, crc, places) is not { } note)
                 {
                     return new CommitOutcome.NotIssued("the change is too large for one block of the journal; split it into smaller ones");
@@ -84,7 +82,7 @@ internal sealed class MetadataWriter
             {
                 await FlushAllAsync(copies);
             }
-            // R25: beside each other, both asked for after the flush returned; the texts so far are nobody's.
+            // R25: after the flush, reread the lease and the headers in parallel. No header points to the new texts yet.
             var confirming = guard.ConfirmAsync().AsTask();
             string? meanwhile;
             try
@@ -93,7 +91,7 @@ internal sealed class MetadataWriter
             }
             finally
             {
-                // Also when a header cannot be read: the term ends then, and the lease would be given back while it is still being read.
+                // Wait even if a header read failed. Otherwise the term could end, and release the lease while it is being read.
                 await confirming;
             }
             if (await confirming is { } objection)
@@ -114,26 +112,26 @@ internal sealed class MetadataWriter
                 {
                     return new CommitOutcome.Unknown(deposed);
                 }
-                // R2: behind every read, or a host that sleeps while it waits for one wakes up and writes.
+                // R2: check the deadline after all reads, because the host may have stalled during one.
                 if (Issue(copy.Pv, copy.Area.OffsetBytes, header) is not { } writing)
                 {
                     return Fenced(issued, "before a header");
                 }
                 await writing;
                 DiskMemory.Return(memory);
-                // R2: the second header only when the first is durable, or a crash could lose both at once.
+                // R2: the second header is written only after the first is durable, or a crash could damage both.
                 if (!forced)
                 {
                     await copy.Pv.FlushAsync();
                 }
                 written.Add(copies[i] with { Location = location });
             }
-            // R34: a successor may have read before the last header landed, and after a late write had taken the first one back.
+            // R34: a successor may have read the metadata after a late write reverted the first header, and before the last one landed.
             if (await guard.ConfirmTermAsync() is { } replaced)
             {
                 return new CommitOutcome.Unknown(replaced);
             }
-            // R1: what returned after the deadline is not acknowledged, although it may well be there.
+            // R1: a commit that completes after the deadline is not acknowledged, although it may well be there.
             if (!guard.MayWrite())
             {
                 return Fenced(issued, "after the last flush");
@@ -148,12 +146,12 @@ internal sealed class MetadataWriter
         }
     }
 
-    /// <returns>What was found where slot 0 is not what this writer knows; null when all are.</returns>
+    /// <returns>A description of the first header whose slot 0 has changed unexpectedly; null if none has.</returns>
     public async ValueTask<string?> FindForeignAsync(List<MetadataCopy> copies)
     {
         foreach (var copy in copies)
         {
-            // Ours again only when the read is done: after a failure nobody knows whether the device is done with the memory.
+            // Reuse the buffer only after a successful read; after a failure, the device may still be writing to it.
             var buffer = header.Length >= copy.HeaderWriteBytes ? header : DiskMemory.Allocate(copy.HeaderWriteBytes);
             header = default;
             var read = await HeaderRead.ReadAsync(copy.Pv, copy.Area, buffer);
@@ -178,13 +176,13 @@ internal sealed class MetadataWriter
     public static async ValueTask WriteHeaderAsync(MetadataCopy copy, TextLocation location) =>
         await copy.Pv.WriteAsync(copy.Area.OffsetBytes, await HeaderSectorAsync(copy, location, DiskMemory.Allocate(copy.HeaderWriteBytes)));
 
-    /// <param name="memory">The caller's, at least as long as the copy's <see cref="MetadataCopy.HeaderWriteBytes"/>; what is returned lies in it.</param>
+    /// <param name="memory">A buffer of at least <see cref="MetadataCopy.HeaderWriteBytes"/>. The result is a slice of it.</param>
     internal static async ValueTask<Memory<byte>> HeaderSectorAsync(MetadataCopy copy, TextLocation location, Memory<byte> memory)
     {
         var sector = memory[..copy.HeaderWriteBytes];
         if (sector.Length > MdaHeader.Bytes)
         {
-            // On 4096-byte sectors the first ring bytes share the header's: stock lvm2 may keep its live text there.
+            // Preserve the rest of a 4096-byte sector, where stock lvm2 may have stored the current text.
             await copy.Pv.ReadAsync(copy.Area.OffsetBytes, sector);
         }
         new MdaHeader(copy.Area.OffsetBytes, copy.Area.SizeBytes, location, default).Format(sector.Span);

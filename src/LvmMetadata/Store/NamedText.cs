@@ -2,6 +2,6 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>A text as somebody other than a header names it: a journal that was durable before it.</summary>
-/// <param name="Places">Where it begins, by used metadata area.</param>
+/// <summary>The journal's record of a metadata text, which locates it without a header.</summary>
+/// <param name="Places">The text's offset in each metadata area that is in use.</param>
 public sealed record NamedText(MetadataVersion Version, int SizeBytes, uint Checksum, IReadOnlyList<long> Places);

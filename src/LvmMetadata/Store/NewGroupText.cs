@@ -4,7 +4,7 @@ using OvirtSpm.LvmMetadata.Text;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>The first text of a group without volumes, in lvm2's own words.</summary>
+/// <summary>Formats the first text of a new, empty group as lvm2 does.</summary>
 internal static class NewGroupText
 {
     public static byte[] Format(VgCreateOptions options, PvLayout layout, long deviceBytes, DateTimeOffset when, string host)

@@ -6,15 +6,15 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>A device that is to join a group, oVirt's way: two metadata areas, both ignored.</summary>
+/// <summary>Prepares a device for joining a group, in oVirt's layout: two metadata areas, both ignored.</summary>
 /// <remarks>
-/// As with vgextend the device is whole, and marked as used, before the group's text names it. A crash in between leaves a device that looks
-/// like one of any other group whose areas are ignored. A note in the first area, where no reader of LVM looks, tells them apart: which group
-/// was about to take it. It goes when the text is durable.
+/// As with vgextend, the device is initialized and marked as used before the group's metadata lists it. After a crash in between, it would
+/// look like a member of some other group. A note in the first area, which LVM does not read, therefore names the group that it is joining.
+/// The note is erased once the commit is durable.
 /// </remarks>
 public sealed class NewPhysicalVolume
 {
-    /// <summary>From the start of the first area: behind the header, and a whole block on any sector size.</summary>
+    /// <summary>The note's offset in the first area: after the header, and aligned for any sector size.</summary>
     private const int NoteAt = 4096;
     private const int NoteBytes = 4096;
 
@@ -33,10 +33,10 @@ public sealed class NewPhysicalVolume
 
     public PvExtents Extents { get; }
 
-    /// <param name="group">Of which the device is not a part: whoever asks has looked.</param>
-    /// <param name="uuid">Of a device that has none yet; one that was left behind on its way into this group keeps its own.</param>
-    /// <param name="wipe">Whatever the device carries may be lost.</param>
-    /// <returns>Null, and why: it is too small, or carries something. Nothing was written.</returns>
+    /// <param name="group">The group to join. The caller has checked that the device is not yet a member.</param>
+    /// <param name="uuid">The UUID for the device, unless it has one from an interrupted attempt to join this group.</param>
+    /// <param name="wipe">Allow existing data to be overwritten.</param>
+    /// <returns>The prepared device, or the reason why it is unusable, such as its size or existing data. Nothing is written.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<(NewPhysicalVolume? Volume, string Problem)> PrepareAsync(
         IPvArea pv, LvmUuid group, LvmUuid uuid, long extentSizeBytes, long metadataAreaBytes, bool wipe)
@@ -60,8 +60,8 @@ public sealed class NewPhysicalVolume
         return (new NewPhysicalVolume(pv, group, left ?? uuid, new PvExtents(size, layout.ExtentStartBytes, layout.ExtentCount), areas, found), "");
     }
 
-    /// <summary>Everything but the group's text. Repeating it is harmless.</summary>
-    /// <returns>False when the guard let a write through no more.</returns>
+    /// <summary>Writes the note, the headers and the label, but commits nothing. Idempotent.</summary>
+    /// <returns>False if the guard rejected a write.</returns>
     public async ValueTask<bool> WriteAsync(IWriteGuard guard)
     {
         foreach (var signature in wiped)
@@ -73,7 +73,7 @@ public sealed class NewPhysicalVolume
                 return false;
             }
         }
-        // First of all: whatever comes after it is recognised by it.
+        // Write the note first, so that a retry recognizes the headers and the label as its own.
         if (!await IssueAsync(guard, areas[0].OffsetBytes + NoteAt, Note(group, Uuid)))
         {
             return false;
@@ -100,9 +100,9 @@ public sealed class NewPhysicalVolume
         return true;
     }
 
-    /// <summary>The text that names the device is durable: nobody needs the note any more.</summary>
-    /// <param name="label">As it is on the device.</param>
-    /// <exception cref="IOException">The device failed; asking again is harmless.</exception>
+    /// <summary>Erases the note. Call this once the commit that adds the device is durable.</summary>
+    /// <param name="label">The device's current label.</param>
+    /// <exception cref="IOException">The device failed. The call can be repeated.</exception>
     public static async ValueTask ForgetNoteAsync(IPvArea pv, LvmUuid group, PvLabel label, IWriteGuard guard)
     {
         if (!label.MetadataAreas.IsEmpty && await ReadNoteAsync(pv, label.MetadataAreas[0]) == (group, label.PvUuid)
@@ -130,7 +130,7 @@ public sealed class NewPhysicalVolume
         await pv.FlushAsync();
     }
 
-    /// <returns>The label of a device, null when there is none that can be believed.</returns>
+    /// <returns>The device's label; null if it has no valid one.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<PvLabel?> ReadLabelAsync(IPvArea pv) => (await PvScan.ReadLabelAsync(pv)).Label;
 
@@ -144,7 +144,7 @@ public sealed class NewPhysicalVolume
         return true;
     }
 
-    /// <summary>The uuid that an attempt gave which ended before the text named it; null when there was none.</summary>
+    /// <summary>The UUID from an interrupted attempt to add the device to this group; null if there was none.</summary>
     private static async ValueTask<LvmUuid?> LeftBehindAsync(IPvArea pv, LvmUuid group, ImmutableArray<DiskArea> areas)
     {
         if (await ReadNoteAsync(pv, areas[0]) is not { } note || note.Group != group)
@@ -153,7 +153,7 @@ public sealed class NewPhysicalVolume
         }
         if (await ReadLabelAsync(pv) is { } label && (label.Sector != 1 || label.PvUuid != note.Pv || !label.MetadataAreas.SequenceEqual(areas)))
         {
-            return null; // made a physical volume of something else since
+            return null; // the device has been relabeled since
         }
         var header = DiskMemory.Allocate(Math.Max(MdaHeader.Bytes, pv.SectorSize));
         foreach (var area in areas)

@@ -6,7 +6,7 @@ public abstract record OpenOutcome
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use in messages.</summary>
     public sealed override string ToString() => this switch
     {
         Opened opened => $"opened: {opened.Store.Current}",
@@ -16,6 +16,6 @@ public abstract record OpenOutcome
 
     public sealed record Opened(MetadataStore Store, VolumeGroupRead Read) : OpenOutcome;
 
-    /// <summary>There is nothing believable to open.</summary>
+    /// <summary>No valid metadata was found.</summary>
     public sealed record Refused(string Reason, VolumeGroupRead Read) : OpenOutcome;
 }

@@ -2,10 +2,10 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Where pvcreate would put things on a device.</summary>
+/// <summary>The layout that pvcreate would give a device.</summary>
 /// <remarks>
-/// Area 1 begins at byte 4096; its end is rounded up to 1 MiB, there the extents begin. Area 2 begins at the device's end minus the
-/// wanted size, rounded down to 1 MiB, and reaches to the end. Source: measured with pvcreate 2.03.16.
+/// Area 1 starts at byte 4096, and its end is rounded up to 1 MiB, where the extents start. Area 2 starts at the device's end minus the
+/// requested size, rounded down to 1 MiB, and extends to the end. Source: measured with pvcreate 2.03.16.
 /// </remarks>
 internal sealed record PvLayout(DiskArea First, DiskArea? Second, long ExtentStartBytes, long ExtentCount)
 {
@@ -13,7 +13,7 @@ internal sealed record PvLayout(DiskArea First, DiskArea? Second, long ExtentSta
     private const long Alignment = 1 << 20;
     private const long SmallestArea = 32 << 10;
 
-    /// <returns>Null, and why, when the device is too small or the wishes make no sense.</returns>
+    /// <returns>Null, with the reason in <paramref name="problem"/>, if the options are invalid or do not suit the device's size.</returns>
     public static PvLayout? For(long deviceBytes, int sectorSize, VgCreateOptions options, out string problem)
     {
         var extent = options.ExtentSizeBytes;

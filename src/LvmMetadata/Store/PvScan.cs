@@ -2,7 +2,7 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Finds the label of a device, or says why there is none, with the sector.</summary>
+/// <summary>Reads a device's label, or reports why it has no valid one.</summary>
 internal static class PvScan
 {
     public static async ValueTask<(PvLabel? Label, string Problem)> ReadLabelAsync(IPvArea pv)
@@ -19,7 +19,7 @@ internal static class PvScan
         return found;
     }
 
-    /// <summary>Whether the label now names other metadata areas than this one.</summary>
+    /// <summary>Whether the device has a valid label that does not list this metadata area.</summary>
     public static async ValueTask<bool> HasMovedAsync(IPvArea pv, DiskArea area) =>
         (await ReadLabelAsync(pv)).Label is { } label && !label.MetadataAreas.Contains(area);
 

@@ -3,7 +3,7 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Looks through the rings for texts that no header names. For diagnosis: what is found is reported, never adopted.</summary>
+/// <summary>Searches the rings of damaged copies for texts. They are reported for diagnosis, but never adopted.</summary>
 internal static class RingSearch
 {
     private const int ChunkBytes = 1 << 20;

@@ -1,4 +1,4 @@
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>A text lying in a ring that no believable header names.</summary>
+/// <summary>A text that was found by searching the ring of a damaged copy.</summary>
 public sealed record RingText(string PvName, long OffsetBytes, string GroupName, uint Seqno);

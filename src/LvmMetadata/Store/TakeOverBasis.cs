@@ -2,12 +2,14 @@ using OvirtSpm.LvmMetadata.Edit;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>What whoever keeps a journal says to the text that a takeover is about to begin from.</summary>
-/// <param name="Journal">Is told of every commit from the takeover's on; null for none.</param>
-/// <param name="Objection">Why the takeover must not be; null when it may.</param>
-/// <param name="Reapply">R6b: changes that were acknowledged and are not in the text, made again in the takeover's own commit. Returns why it cannot, or null.</param>
+/// <summary>The caller's input to a takeover, once it has compared its journal with the text being taken over.</summary>
+/// <param name="Journal">The journal for the takeover's commit and all later ones; null for none.</param>
+/// <param name="Objection">Why the takeover must not proceed; null if it may.</param>
+/// <param name="Reapply">
+/// R6b: replays acknowledged changes that the text lacks into the takeover's commit. Returns an error, or null.
+/// </param>
 public sealed record TakeOverBasis(ICommitJournal? Journal, string? Objection = null, Func<VolumeGroupDraft, string?>? Reapply = null)
 {
-    /// <summary>R35: texts from <see cref="MetadataStore.Texts"/> whose writer may still be at work.</summary>
+    /// <summary>R35: texts from <see cref="MetadataStore.Texts"/> whose deposed writer may still be running.</summary>
     public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Spared { get; init; } = [];
 }

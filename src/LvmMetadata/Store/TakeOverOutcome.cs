@@ -2,14 +2,14 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Every way a takeover, or the adoption of a foreign write, ends.</summary>
+/// <summary>The outcome of a takeover, or of the adoption of a foreign write.</summary>
 public abstract record TakeOverOutcome
 {
     private TakeOverOutcome()
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use in messages.</summary>
     public sealed override string ToString() => this switch
     {
         TakenOver taken => $"taken over: {taken.Group}",
@@ -20,19 +20,21 @@ public abstract record TakeOverOutcome
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
-    /// <summary>This epoch's first commit is durable in every used copy.</summary>
-    /// <param name="Group">What is current now.</param>
-    /// <param name="RolledForward">Copies that were behind and are not any more, in words.</param>
-    /// <param name="Restored">R6: an older text had come back and was replaced from memory; nobody else had written anything new.</param>
+    /// <summary>The commit is durable in every used copy.</summary>
+    /// <param name="Group">The committed group.</param>
+    /// <param name="RolledForward">Descriptions of the stale or damaged copies that were repaired.</param>
+    /// <param name="Restored">R6: the cause was a stale write rather than a foreign one, and the text was restored from memory.</param>
     public sealed record TakenOver(VolumeGroup Group, IReadOnlyList<string> RolledForward, bool Restored = false) : TakeOverOutcome;
 
-    /// <summary>R22: the disk has seen an epoch at least as high; raise the lease's version above it first.</summary>
+    /// <summary>
+    /// R22: the metadata has an epoch at least as high as this one. A takeover must first raise the lease version above it.
+    /// </summary>
     public sealed record EpochNotAbove(ulong EpochOnDisk) : TakeOverOutcome;
 
-    /// <summary>R22: a foreign writer's text lacks something that was acknowledged. Never repaired by itself: stop and ask.</summary>
+    /// <summary>R22: the foreign text is unusable or lacks acknowledged extents. An operator must decide how to repair it.</summary>
     public sealed record ForeignRefused(string Reason) : TakeOverOutcome;
 
-    /// <summary>Nothing was written: the metadata cannot be believed, or may not be written by us.</summary>
+    /// <summary>No header was written, for example because the metadata is invalid or read-only.</summary>
     public sealed record NotIssued(string Reason) : TakeOverOutcome;
 
     /// <summary>As <see cref="CommitOutcome.Unknown"/>.</summary>

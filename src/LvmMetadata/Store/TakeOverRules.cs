@@ -5,7 +5,7 @@ namespace OvirtSpm.LvmMetadata.Store;
 /// <summary>What must hold before the first write of an epoch.</summary>
 internal static class TakeOverRules
 {
-    /// <returns>Why this takeover must not be; null when it may.</returns>
+    /// <returns>Why the takeover must not proceed; null if it may.</returns>
     public static TakeOverOutcome? Objection(VolumeGroupRead read, IWriteGuard guard)
     {
         if (read.Group is not { } found)
@@ -15,7 +15,7 @@ internal static class TakeOverRules
         var highest = read.Copies.Select(copy => copy.Version?.Epoch ?? 0).DefaultIfEmpty().Max();
         if (guard.Epoch <= highest)
         {
-            // R22: the lease's version went back (a lease area was made anew): two epochs of the same number would look alike.
+            // R22: epochs must be unique, but the lease version can go back, as when the lease area is reinitialized.
             return new TakeOverOutcome.EpochNotAbove(highest);
         }
         if (guard.Epoch > long.MaxValue)
@@ -25,8 +25,8 @@ internal static class TakeOverRules
         return (read.WriteProblem ?? found.WriteRefusal) is { } problem ? new TakeOverOutcome.NotIssued(problem) : null;
     }
 
-    /// <param name="devices">What the devices lack for this text, or null.</param>
-    /// <returns>Why this text must not be made current; null when it may.</returns>
+    /// <param name="devices">Why the devices cannot hold this text; null if they can.</param>
+    /// <returns>Why the text must not be restored; null if it may.</returns>
     public static TakeOverOutcome? RestoreObjection(VolumeGroupRead read, VolumeGroup kept, IWriteGuard guard, string? devices)
     {
         if (read.Group is { } found && found.Uuid != kept.Uuid)
@@ -43,7 +43,9 @@ internal static class TakeOverRules
         return (devices ?? kept.WriteRefusal) is { } problem ? new TakeOverOutcome.NotIssued(problem) : null;
     }
 
-    /// <summary>R3, and above every text that lies in a ring without a header that names it: a header may come back.</summary>
+    /// <summary>
+    /// R3: the seqno for a restore. It also exceeds those of the texts found in the rings, in case a header points to one again.
+    /// </summary>
     public static uint? RestoreSeqno(VolumeGroupRead read, VolumeGroup kept, ulong epoch)
     {
         if (FirstSeqno(read, epoch) is not { } above)

@@ -2,7 +2,7 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>A new group on one physical volume.</summary>
+/// <summary>The options for a new group on one physical volume.</summary>
 public sealed record VgCreateOptions
 {
     public required string Name { get; init; }
@@ -13,20 +13,20 @@ public sealed record VgCreateOptions
 
     public long ExtentSizeBytes { get; init; } = 128L << 20;
 
-    /// <summary>As <c>pvcreate --metadatasize</c>; the first area grows to the next alignment as there.</summary>
+    /// <summary>As for <c>pvcreate --metadatasize</c>; the first area is likewise extended to the next 1 MiB boundary.</summary>
     public long MetadataAreaBytes { get; init; } = 128L << 20;
 
-    /// <summary>1 or 2 metadata copies; R5 lets us write only groups with two.</summary>
+    /// <summary>The number of metadata copies, 1 or 2. Commits require two (R5).</summary>
     public int Copies { get; init; } = 2;
 
     public IReadOnlyList<string> Tags { get; init; } = [];
 
     public bool NoAutoActivation { get; init; } = true;
 
-    /// <summary>Null makes a group as stock lvm2's: without epoch tag and tripwire.</summary>
+    /// <summary>The initial epoch; null for a group without an epoch tag and tripwire key, like stock lvm2's.</summary>
     public ulong? Epoch { get; init; }
 
-    /// <summary>Path of the device, a hint for people.</summary>
+    /// <summary>The device path to record in the metadata, for information only.</summary>
     public string DeviceHint { get; init; } = "";
 
     /// <summary>Zero whatever signatures the device carries instead of refusing.</summary>

@@ -4,14 +4,14 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>pvcreate and vgcreate in one, oVirt's way.</summary>
+/// <summary>The equivalent of pvcreate and vgcreate, with oVirt's layout.</summary>
 public static class VolumeGroupFormat
 {
     /// <remarks>
-    /// Old signatures are zeroed first and the label is written last: a crash in between leaves a device that nobody takes for
-    /// anything, and the next attempt begins anew.
+    /// Old signatures are zeroed first and the label is written last, so a crash in between leaves no physical volume. A retry may need
+    /// <see cref="VgCreateOptions.Wipe"/>.
     /// </remarks>
-    /// <exception cref="IOException">The device failed; it may be half made.</exception>
+    /// <exception cref="IOException">The device failed, and may be partly initialized.</exception>
     public static async ValueTask<FormatOutcome> CreateAsync(IPvArea pv, VgCreateOptions options, DateTimeOffset when, string host)
     {
         var size = pv.SizeBytes / pv.SectorSize * pv.SectorSize;

@@ -12,7 +12,7 @@ internal ref struct ConfigLexer(ReadOnlySpan<byte> text)
 
     public int Position;
 
-    /// <summary>Moves to the next character that means something; 0 at the end.</summary>
+    /// <summary>Skips white space and comments, and returns the next character; 0 at the end.</summary>
     public byte SkipTrivia()
     {
         while (Position < text.Length)

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace OvirtSpm.LvmMetadata.Text;
 
-/// <summary>Text to node array, in one pass.</summary>
+/// <summary>Parses a text into a node array, in one pass.</summary>
 /// <remarks><c>section := name '{' item* '}'   item := section | name '=' value   value := scalar | '[' (scalar ','?)* ']'</c></remarks>
 internal ref struct ConfigParser(ReadOnlySpan<byte> text)
 {
@@ -14,7 +14,7 @@ internal ref struct ConfigParser(ReadOnlySpan<byte> text)
     private int count = 1;
     private string? error;
 
-    /// <returns>Null, and where and why in <paramref name="at"/> and <paramref name="reason"/>, when this is not such a text.</returns>
+    /// <returns>Null on a syntax error, which <paramref name="at"/> and <paramref name="reason"/> describe.</returns>
     public ConfigNode[]? Parse(out int at, out string reason)
     {
         nodes[0] = new ConfigNode { Kind = ConfigNodeKind.Section };
@@ -114,7 +114,7 @@ internal ref struct ConfigParser(ReadOnlySpan<byte> text)
         if (c != (byte)'[')
         {
             nodes[entry].Kind = ConfigNodeKind.Entry;
-            // First the scalar, then the link: parsing may move the array.
+            // Parse before indexing into the node array, because parsing may reallocate it.
             var scalar = ParseScalar();
             nodes[entry].FirstChild = scalar;
             nodes[entry].End = lexer.Position;

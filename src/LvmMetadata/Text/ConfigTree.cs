@@ -2,7 +2,7 @@ using System.Text;
 
 namespace OvirtSpm.LvmMetadata.Text;
 
-/// <summary>A parsed text: its bytes, untouched (S6), and an index of what stands where.</summary>
+/// <summary>A parsed text: its unmodified bytes (S6), and an index of its elements.</summary>
 internal sealed class ConfigTree : IDisposable
 {
     public const int Root = 0;
@@ -15,7 +15,7 @@ internal sealed class ConfigTree : IDisposable
         this.nodes = nodes;
     }
 
-    /// <summary>Up to the first NUL.</summary>
+    /// <summary>The text up to its first NUL.</summary>
     public ReadOnlyMemory<byte> Source { get; }
 
     public static ConfigError? TryParse(ReadOnlyMemory<byte> text, out ConfigTree? tree)
@@ -27,7 +27,7 @@ internal sealed class ConfigTree : IDisposable
         return nodes is null ? new ConfigError(at, text.Span[..at].Count((byte)'\n') + 1, reason) : null;
     }
 
-    /// <summary>Gives the index back; ten thousand volumes need 15 MB of it for a few milliseconds. The bytes stay.</summary>
+    /// <summary>Returns the index, 15 MB for ten thousand volumes, to the array pool. <see cref="Source"/> remains valid.</summary>
     public void Dispose()
     {
         ConfigParser.Return(nodes);
@@ -45,7 +45,7 @@ internal sealed class ConfigTree : IDisposable
 
     public bool IsSection(int node) => nodes[node].Kind == ConfigNodeKind.Section;
 
-    /// <summary>Where the last child of a section ended: what follows belongs to its closing brace.</summary>
+    /// <summary>The offset at which a section's last child ends. The text after it belongs to the closing brace.</summary>
     public int EndOfChildren(int section)
     {
         var end = section == Root ? 0 : nodes[section].Body;
@@ -69,7 +69,7 @@ internal sealed class ConfigTree : IDisposable
         return 0;
     }
 
-    /// <summary>As <see cref="Find"/>, where that is a section; else 0.</summary>
+    /// <summary>Like <see cref="Find"/>, but returns 0 unless the child is a section.</summary>
     public int FindSection(int section, ReadOnlySpan<byte> name) => Find(section, name) is var found && IsSection(found) ? found : 0;
 
     public int CountOf(int section, ReadOnlySpan<byte> name)

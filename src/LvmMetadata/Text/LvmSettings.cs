@@ -1,6 +1,6 @@
 namespace OvirtSpm.LvmMetadata.Text;
 
-/// <summary>What a file such as <c>lvm.conf</c> sets.</summary>
+/// <summary>The settings in a file such as <c>lvm.conf</c>.</summary>
 public sealed class LvmSettings
 {
     private readonly Dictionary<string, IReadOnlyList<string>> values = new(StringComparer.Ordinal);
@@ -9,7 +9,7 @@ public sealed class LvmSettings
     {
     }
 
-    /// <returns>What lvm2 would not read either, and where; null when it does.</returns>
+    /// <returns>The syntax error and its position, or null on success.</returns>
     public static string? TryParse(ReadOnlyMemory<byte> text, out LvmSettings settings)
     {
         settings = new LvmSettings();
@@ -23,7 +23,7 @@ public sealed class LvmSettings
     }
 
     /// <param name="name">Section and key, as in <c>devices/global_filter</c>.</param>
-    /// <returns>Null when the file does not set it; numbers as they are written.</returns>
+    /// <returns>Null if the file does not set the key. Numbers are returned as written.</returns>
     public IReadOnlyList<string>? Find(string name) => values.GetValueOrDefault(name);
 
     private void Collect(ConfigTree tree, int section, string prefix)
@@ -41,7 +41,7 @@ public sealed class LvmSettings
             {
                 list.Add(tree.TryScalarString(element, out var text) ? text : System.Text.Encoding.UTF8.GetString(tree.Name(element)));
             }
-            // What is said twice is said by the last one, as lvm2 has it.
+            // As in lvm2, the last value of a repeated key wins.
             values[name] = list;
         }
     }
