@@ -2,10 +2,10 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases;
 
-/// <summary>Does a lockspace or resource of this geometry fit where the caller wants it?</summary>
+/// <summary>Checks that a lockspace or resource of a given geometry fits at a given offset.</summary>
 internal static class AreaFit
 {
-    /// <exception cref="ArgumentException">It does not; the message says what to change.</exception>
+    /// <exception cref="ArgumentException">The geometry does not fit the device, the offset or the size of the area.</exception>
     public static void Check(ILeaseArea area, long offsetBytes, LeaseGeometry geometry)
     {
         if (geometry.SectorSize == 0)

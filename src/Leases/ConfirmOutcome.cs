@@ -1,6 +1,6 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>Is what we hold still ours on the disk?</summary>
+/// <summary>The result of checking on disk that this host still holds a lease.</summary>
 public enum ConfirmOutcome
 {
     Ours,
@@ -8,7 +8,7 @@ public enum ConfirmOutcome
     /// <summary>A stalled rival had written an older version of ours back; it was corrected.</summary>
     Restored,
 
-    /// <summary>Somebody else stands there, or our deadline passed: stop at once.</summary>
+    /// <summary>The lease is not held by this host, or the deadline has passed. The caller must stop at once.</summary>
     NotOurs,
 
     /// <summary>The storage did not answer.</summary>

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>Kills this process at a moment of the boot clock, whatever it is doing, also when it is stopped.</summary>
+/// <summary>Kills this process at a given time on the boot clock, even if the process is stopped.</summary>
 /// <remarks>
-/// R25: a process that is stopped between reading its deadline and writing goes on with the write when it wakes. One that was killed does
-/// not. What the kernel already has still lands; against that there is only a watchdog.
+/// R25: a process that is stopped between checking its deadline and writing would issue the write when it resumes. Writes already submitted
+/// to the kernel can still land; only a watchdog prevents that.
 /// </remarks>
 public interface IKillTimer
 {

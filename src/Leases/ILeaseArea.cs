@@ -2,10 +2,9 @@ namespace OvirtSpm.Leases;
 
 /// <summary>A range of shared storage that holds leases: whole sectors at fixed places.</summary>
 /// <remarks>
-/// Offsets are relative to the start of the range; offset and length are multiples of <see cref="SectorSize"/>,
-/// anything else is refused by the implementation before it reaches the device.
-/// An I/O cannot be taken back: a caller that stops waiting leaves the buffer alone until the call returns,
-/// and a write it gave up on may still land.
+/// Offsets are relative to the start of the range. The implementation rejects offsets and lengths that are not multiples of
+/// <see cref="SectorSize"/>. I/O cannot be canceled: a caller that stops waiting must not touch the buffer until the call completes, and an
+/// abandoned write may still land.
 /// </remarks>
 /// <exception cref="IOException">The device refused or failed; the message names offset, length and errno.</exception>
 public interface ILeaseArea

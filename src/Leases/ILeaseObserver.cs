@@ -2,7 +2,9 @@ using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Leases;
 
-/// <summary>Told what the renewal loop does, for metrics and watchdogs. Called from the loop: must return at once and not throw.</summary>
+/// <summary>
+/// Receives the renewal loop's events, for metrics and watchdogs. The loop calls it directly, so it must not block or throw.
+/// </summary>
 public interface ILeaseObserver
 {
     /// <param name="took">From the start of the read to the end of the write.</param>

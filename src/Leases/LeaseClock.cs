@@ -8,7 +8,10 @@ internal readonly struct LeaseClock(TimeProvider bootClock)
     /// <summary>Never 0 (that means free) and never below <paramref name="atLeast"/>: a timestamp must not go back within a generation.</summary>
     public static ulong OnDisk(TimeSpan now, ulong atLeast) => Math.Max(Math.Max(1, atLeast), (ulong)Math.Max(0, now.Ticks / TimeSpan.TicksPerSecond));
 
-    /// <summary>A delay counts whole milliseconds and drops the rest. It may end some too early: the runtime's timers go by a clock that the kernel moves on every four.</summary>
+    /// <summary>
+    /// Rounds the delay up, because timers truncate to whole milliseconds. It can still complete a few milliseconds early: the runtime's
+    /// timers use a clock that the kernel advances only every 4 ms.
+    /// </summary>
     public Task WaitAsync(TimeSpan time, CancellationToken stop) =>
         time > TimeSpan.Zero ? Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds) + 1), bootClock, stop) : Task.CompletedTask;
 }

@@ -2,11 +2,11 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases;
 
-/// <summary>Reads a lockspace or a resource for people, without holding anything. Damage is shown sector by sector, never thrown.</summary>
+/// <summary>Reads a lockspace or a resource for display, without a lease. Corruption is reported per sector, never thrown.</summary>
 public static class LeaseDump
 {
     /// <summary>One host id's sector.</summary>
-    /// <param name="Record">What the bytes say, also when the checksum is wrong; null when not even that can be told.</param>
+    /// <param name="Record">The parsed record, even if its checksum is wrong; null if the sector cannot be parsed.</param>
     public sealed record HostSector(int HostId, long OffsetBytes, RecordError Error, LeaderRecord? Record);
 
     /// <summary>One host's vote and shared hold in a resource.</summary>

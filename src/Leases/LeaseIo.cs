@@ -1,17 +1,19 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>Lease I/O with a time limit. What took too long counts as failed, but it is not undone: it is counted until it returns.</summary>
+/// <summary>Lease I/O with a timeout. A write that times out is reported as failed, but counts as in flight until it completes.</summary>
 /// <remarks>
-/// Nothing takes an issued I/O back. A write given up on may land at any later time, so nothing may be given away while one is out (R8),
-/// and a sector is never written again while an earlier write to it is out: the two could land in the wrong order.
+/// I/O cannot be canceled, so an abandoned write may land at any later time. Callers must not release a lease while a write is in flight
+/// (R8), nor issue a second write to the same sector: the two could land in the wrong order.
 /// </remarks>
 internal sealed class LeaseIo(ILeaseArea area, TimeProvider clock, OutstandingWrites outstanding)
 {
-    /// <returns>Null when it was read, otherwise what failed. After a time-out the buffer belongs to the device: never touch it again.</returns>
+    /// <returns>
+    /// Null on success, otherwise the error. After a timeout the device may still fill the buffer, so it must not be reused.
+    /// </returns>
     public ValueTask<string?> ReadAsync(long offsetBytes, Memory<byte> buffer, TimeSpan limit) =>
         new(new LimitedRead(offsetBytes, buffer.Length, limit).Begin(area, buffer, clock));
 
-    /// <param name="data">Handed over: must not be changed afterwards.</param>
+    /// <param name="data">The caller must not modify the buffer afterwards.</param>
     public PendingWrite Write(long offsetBytes, ReadOnlyMemory<byte> data)
     {
         outstanding.Issued();
@@ -42,7 +44,7 @@ internal sealed class LeaseIo(ILeaseArea area, TimeProvider clock, OutstandingWr
         }
     }
 
-    // A failure is a value here: whoever stopped waiting for an I/O would otherwise leave an exception that nobody observes.
+    // The exception is returned, not thrown, because it would go unobserved if the caller has stopped waiting.
     private async Task<IOException?> WriteCountedAsync(long offsetBytes, ReadOnlyMemory<byte> data)
     {
         try

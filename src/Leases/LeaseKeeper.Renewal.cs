@@ -6,7 +6,7 @@ namespace OvirtSpm.Leases;
 
 public sealed partial class LeaseKeeper
 {
-    /// <summary>The renewal loop: read everything, is our sector still ours, write it again.</summary>
+    /// <summary>The renewal loop: reads the host ids, verifies that our sector is still ours, and rewrites it.</summary>
     private sealed class Renewal(LeaseKeeper keeper, LookPlan plan)
     {
         private bool lastWriteSucceeded = true;
@@ -28,8 +28,8 @@ public sealed partial class LeaseKeeper
                     return new LeaseLost(LeaseLostReason.Stopped, "renewal was stopped by the caller");
                 }
 
-                // Before the renewal is issued and again before it counts: a host that slept past its deadline could otherwise renew
-                // before anything else of it ran, look fresh to its own writers, and write while another host already leads.
+                // Check the deadline before the renewal is issued and again before it counts. Otherwise a host that slept past its deadline
+                // could renew first, appear current to its own writers, and write while another host is SPM.
                 var (started, before) = (keeper.clock.Now, keeper.issuedAt);
                 var (lost, failure) = !keeper.Deadline.Holds() ? (Expired(), null)
                     : keeper.Objection?.Invoke() is { } objection ? (null, objection)
@@ -57,7 +57,10 @@ public sealed partial class LeaseKeeper
             }
         }
 
-        /// <summary>Never returns early: within one second the timestamp would not change, and others count from the last change.</summary>
+        /// <summary>
+        /// Returns early only if stopped: a renewal within the same second would not change the timestamp, and other hosts count from its
+        /// last change.
+        /// </summary>
         private async Task WaitUntilDueAsync(CancellationToken stop)
         {
             while (keeper.clock.Now < Due && !stop.IsCancellationRequested)
@@ -89,7 +92,7 @@ public sealed partial class LeaseKeeper
             lastWriteSucceeded = false;
             keeper.lastWrite = keeper.io.Write(keeper.geometry.HostIdOffset(keeper.hostId), keeper.Sector(record));
 
-            // Waited for as long as the lease lasts, not T: a second renewal beside one that is still out could land in the wrong order.
+            // Wait until the deadline rather than for T: two renewals in flight could land in the wrong order.
             var failed = await keeper.lastWrite.WithinAsync(keeper.Deadline.Margin);
             marginBefore = keeper.Deadline.Margin;
             if (marginBefore <= TimeSpan.Zero)
@@ -122,7 +125,7 @@ public sealed partial class LeaseKeeper
             var limit = keeper.timing.IoTimeout < keeper.Deadline.Margin ? keeper.timing.IoTimeout : keeper.Deadline.Margin;
             if (await keeper.io.ReadAsync(0, area.AsMemory(0, bytes), limit) is { } failure)
             {
-                // Not given back: after a time-out the memory is the device's.
+                // The buffer is not returned to the pool: after a timeout the device may still write to it.
                 return (null, failure);
             }
 

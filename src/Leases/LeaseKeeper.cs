@@ -4,7 +4,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases;
 
-/// <summary>Holds one host id of a lockspace: joins, renews, leaves. Everything that is held is held under it.</summary>
+/// <summary>Acquires, renews and releases one host id of a lockspace. All resource leases are held under that host id.</summary>
 /// <remarks>
 /// One loop: <see cref="JoinAsync"/>, then <see cref="RunAsync"/>, then <see cref="LeaveAsync"/>, one after the other.
 /// One object per host id and process, also across losing and joining again: it knows which writes of its former life are still out.
@@ -34,9 +34,13 @@ public sealed partial class LeaseKeeper
 
     /// <param name="area">The lockspace from its first byte.</param>
     /// <param name="hostName">R30: unique per machine; equal names skip the long wait when a host id is taken again.</param>
-    /// <param name="bootClock">GetTimestamp counts suspend (CLOCK_BOOTTIME): a host that slept must know that its lease is old.</param>
-    /// <param name="watchdogTimeoutOf">The watchdog of (host id, generation) from its host record; null when it left none.</param>
-    /// <exception cref="ArgumentException">A name, the host id or the area does not fit.</exception>
+    /// <param name="bootClock">
+    /// Must include time spent suspended (CLOCK_BOOTTIME), so that a resumed host notices that its lease has expired.
+    /// </param>
+    /// <param name="watchdogTimeoutOf">
+    /// Returns the watchdog timeout in the host record of (host id, generation), or null if there is no record.
+    /// </param>
+    /// <exception cref="ArgumentException">A name, the host id or the area is invalid.</exception>
     public LeaseKeeper(
         ILeaseArea area, LeaseGeometry geometry, string lockspace, int hostId, string hostName, LeaseTiming timing,
         TimeProvider bootClock, IChoice choice, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, ILeaseObserver? observer = null)
@@ -55,7 +59,7 @@ public sealed partial class LeaseKeeper
 
     public LeaseTiming Timing => timing;
 
-    /// <summary>Of our present life under this host id; 0 before the first join.</summary>
+    /// <summary>The generation of the last successful join; 0 before the first.</summary>
     public ulong Generation => Volatile.Read(ref generation);
 
     /// <summary>Until when writes may be issued.</summary>
@@ -67,11 +71,16 @@ public sealed partial class LeaseKeeper
     public TimeSpan SteadyFor =>
         Deadline.Holds(timing.Expiry - LeaseTiming.CopyShowsAfter(timing.IoTimeout)) ? clock.Now - steadySince : TimeSpan.Zero;
 
-    /// <summary>R27: asked before each renewal; as long as it gives a reason nothing is renewed, and what is held ends at the deadline.</summary>
-    /// <remarks>For a holder whose own work is stuck: renewed on, it would keep everything it holds from everybody for ever.</remarks>
+    /// <summary>
+    /// R27: called before each renewal. While it returns a reason, renewals are skipped, so the leases expire at the deadline.
+    /// </summary>
+    /// <remarks>Without this veto, a holder whose work is stuck would keep its leases indefinitely.</remarks>
     public Func<string?>? Objection { get; set; }
 
-    /// <summary>R30: was this generation of our host id and name a life of this machine that has ended? Where nobody can say, a copy of it may live.</summary>
+    /// <summary>
+    /// R30: whether a generation held under our name is known to belong to an exited process of this machine. If not, a clone may be using
+    /// it.
+    /// </summary>
     public Func<ulong, bool>? IsFormerLife { get; init; }
 
     internal Func<int, ulong, TimeSpan?> WatchdogTimeoutOf => watchdogTimeoutOf;
@@ -82,16 +91,20 @@ public sealed partial class LeaseKeeper
 
     internal OutstandingWrites Outstanding => outstanding;
 
-    /// <summary>Takes the host id: 2 T when it is free or our former life's, 5 T + 0.5 s when a copy of this machine may have it, 8 T + W + 2 T when
-    /// another name left it behind. A process that restarts soon after a crash does not wait (R33).</summary>
-    /// <remarks>T is the larger of ours and the io timeout that stands on disk. <see cref="RunAsync"/> must follow at once.</remarks>
-    /// <exception cref="OperationCanceledException">Stopped while waiting; what was written of us is taken back, if the storage answers.</exception>
+    /// <summary>
+    /// Acquires the host id. This takes 2 T if it is free or was held by this machine, 5 T + 0.5 s if a clone may hold it, and 8 T + W + 2
+    /// T if it was left held under another name. A process that restarts soon after a crash does not wait (R33).
+    /// </summary>
+    /// <remarks>T is the larger of our I/O timeout and the one on disk. <see cref="RunAsync"/> must follow at once.</remarks>
+    /// <exception cref="OperationCanceledException">
+    /// Canceled while waiting. A record already written is marked free again, if the storage responds.
+    /// </exception>
     public async ValueTask<JoinOutcome> JoinAsync(CancellationToken stop)
     {
         Deadline.Close();
         if (!await io.WithinAsync(outstanding.WhenNone(), timing.IoTimeout))
         {
-            // R8: an old write of ours could land on top of the new record, or of a vote of the new life, and undo it.
+            // R8: an old write could land on top of the new generation's record or vote, and undo it.
             return new JoinOutcome.IoFailed(
                 $"host id {hostId} cannot be joined: an earlier write by this host is still in flight; check the paths to the storage");
         }
@@ -126,7 +139,7 @@ public sealed partial class LeaseKeeper
                     effect = refusal is null ? join.Read(record!, askedAt, clock.Now) : new JoinEffect.Done(refusal);
                     break;
                 case JoinEffect.Wait wait:
-                    // To its end: read back a millisecond early, the record would have to be written again.
+                    // Timers can fire early, and a read-back even a millisecond early would cost another write.
                     for (var end = clock.Now + wait.Time; clock.Now < end;)
                     {
                         await clock.WaitAsync(end - clock.Now, stop);
@@ -134,7 +147,7 @@ public sealed partial class LeaseKeeper
                     effect = join.Waited();
                     break;
                 case JoinEffect.Write when clock.Now - askedAt > timing.IoTimeout:
-                    // We slept between reading and writing: somebody may have taken the host id meanwhile.
+                    // More than T has passed since the read, so another host may have acquired the host id.
                     effect = HostIdJoin.Begin();
                     break;
                 case JoinEffect.Write:
@@ -172,10 +185,10 @@ public sealed partial class LeaseKeeper
         return failure;
     }
 
-    /// <summary>Takes back what an attempt that ended early wrote: it would count as a living host until it is proven dead.</summary>
+    /// <summary>Frees the record of an aborted join, which would otherwise count as a live host until it is proven dead.</summary>
     /// <remarks>
-    /// Read first and written within T, like the attempt itself: a rival that writes its name in between reads it back 2 T later, and sees
-    /// what came of both. A write that hangs is not followed by another (R8): then the record is left to expire.
+    /// As in the join, the write follows the read within T, so a rival that writes in between sees the result of both writes when it reads
+    /// back 2 T later. If an earlier write hangs, the record is left to expire (R8).
     /// </remarks>
     private async ValueTask WithdrawAsync(LeaderRecord? left)
     {
@@ -194,7 +207,9 @@ public sealed partial class LeaseKeeper
     }
 
     /// <summary>Renews every 2 T + 0.5 s until stopped or lost.</summary>
-    /// <returns>Why it ended. After anything but <see cref="LeaseLostReason.Stopped"/> the deadline is closed: nothing may be written.</returns>
+    /// <returns>
+    /// Why the loop exited. Unless the reason is <see cref="LeaseLostReason.Stopped"/>, the deadline is closed and nothing may be written.
+    /// </returns>
     /// <exception cref="InvalidOperationException">Not joined, or running already.</exception>
     public async Task<LeaseLost> RunAsync(CancellationToken stop)
     {
@@ -229,8 +244,11 @@ public sealed partial class LeaseKeeper
         Interlocked.Exchange(ref hurried, new()).Cancel();
     }
 
-    /// <summary>Gives the host id back, so that nobody has to wait for it. Only after <see cref="RunAsync"/> returned and all users stopped.</summary>
-    /// <remarks>R8: waits at most T for writes that are still out; when one remains the host id is left to expire instead.</remarks>
+    /// <summary>
+    /// Releases the host id, so that other hosts need not wait for it to expire. <see cref="RunAsync"/> must have returned, and all users
+    /// of the host id must have stopped.
+    /// </summary>
+    /// <remarks>R8: waits at most T for writes in flight. If one remains, the host id is left to expire instead.</remarks>
     /// <exception cref="InvalidOperationException">The renewal loop still runs.</exception>
     public async ValueTask<LeaveOutcome> LeaveAsync()
     {
@@ -239,7 +257,7 @@ public sealed partial class LeaseKeeper
             throw new InvalidOperationException("stop the renewal loop before leaving: its next write would reacquire the host id");
         }
 
-        // Closed first: whoever asks from now on is told no, so the count of writes can only fall.
+        // Close the deadline first, so that no new write starts and the number in flight can only fall.
         var (record, expiresAt) = (written, Deadline.ExpiresAt);
         Deadline.Close();
         written = null;
@@ -267,7 +285,7 @@ public sealed partial class LeaseKeeper
             : new LeaveOutcome.Left();
     }
 
-    /// <summary>R25: reads our own sector again: does it still name this life of ours?</summary>
+    /// <summary>R25: rereads our sector to verify that it still has our name and generation.</summary>
     public async ValueTask<ConfirmOutcome> ConfirmAsync()
     {
         var life = Generation;
@@ -283,7 +301,7 @@ public sealed partial class LeaseKeeper
     public async ValueTask<LeaderRecord?> PeekAsync(int id) =>
         id >= 1 && id <= geometry.MaxHosts && await ReadHostAsync(id) is (RecordError.None, { } record, _) ? record : null;
 
-    /// <summary>One host id's sector, for judging an owner.</summary>
+    /// <summary>Reads and validates one host id's sector.</summary>
     internal async ValueTask<(RecordError Error, LeaderRecord? Record, string? IoError)> ReadHostAsync(int id)
     {
         var sector = new byte[geometry.SectorSize];

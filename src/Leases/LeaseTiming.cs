@@ -10,7 +10,7 @@ namespace OvirtSpm.Leases;
 /// </remarks>
 public sealed record LeaseTiming
 {
-    /// <summary>Two clocks may run apart by this share: each is slewed by at most 500 ppm.</summary>
+    /// <summary>The maximum drift between two clocks: each is slewed by at most 500 ppm.</summary>
     private const int ClockRatePartsPerMillion = 1000;
 
     /// <param name="IoTimeout">T: whole seconds, 1 to 255.</param>
@@ -34,7 +34,7 @@ public sealed record LeaseTiming
         this.WatchdogTimeout = WatchdogTimeout;
     }
 
-    /// <summary>What is assumed of the watchdog of a host that left no record of ours: sanlock's own constant (R19).</summary>
+    /// <summary>R19: the watchdog timeout assumed for a host without a host record. This is sanlock's constant.</summary>
     public static TimeSpan UnknownHostWatchdog { get; } = TimeSpan.FromSeconds(60);
 
     public static TimeSpan RenewalPause { get; } = TimeSpan.FromSeconds(0.5);
@@ -48,29 +48,29 @@ public sealed record LeaseTiming
     /// <summary>2 T from one renewal to the next; <see cref="RenewalPause"/> comes on top.</summary>
     public TimeSpan RenewalInterval => 2 * IoTimeout;
 
-    /// <summary>8 T: how long a renewal allows to write, counted from before it was issued.</summary>
+    /// <summary>8 T: how long a renewal permits writes, counted from before it was issued.</summary>
     public TimeSpan Expiry => ExpiryOf(IoTimeout);
 
     /// <summary>8 T + W: a host whose lease did not change for longer is dead.</summary>
     public TimeSpan HostDead => Expiry + WatchdogTimeout;
 
-    /// <summary>2 T: what joining a free host id waits.</summary>
+    /// <summary>2 T: the wait to acquire a free host id.</summary>
     public TimeSpan JoinFree => JoinFreeOf(IoTimeout);
 
-    /// <summary>8 T + W and then 2 T: what joining waits when another name held the host id and did not leave.</summary>
+    /// <summary>8 T + W + 2 T: the wait to acquire a host id that was left held under another name.</summary>
     public TimeSpan JoinHeld => HostDead + JoinFree;
 
     /// <summary>L1: 10 T + W + 2.5 s, the longest time from a crash of the holder to the next grant, ballot I/O not counted.</summary>
     public TimeSpan FailoverBound => HostDead + RenewalInterval + TimeSpan.FromSeconds(2.5);
 
-    /// <summary>6 T + W − 0.5 s: the shortest.</summary>
+    /// <summary>6 T + W − 0.5 s: the shortest time from a crash of the holder to the next grant.</summary>
     public TimeSpan FailoverAtBest => HostDead - RenewalInterval - RenewalPause;
 
     public static TimeSpan ExpiryOf(TimeSpan ioTimeout) => 8 * ioTimeout;
 
     public static TimeSpan JoinFreeOf(TimeSpan ioTimeout) => 2 * ioTimeout;
 
-    /// <summary>R30: a host that lives has renewed by then, even if that took T.</summary>
+    /// <summary>R30: 3 T + 0.5 s, within which a live clone has renewed, even if the renewal took T.</summary>
     public static TimeSpan CopyShowsAfter(TimeSpan ioTimeout) => (3 * ioTimeout) + RenewalPause;
 
     /// <summary>R33: for how long after the timestamp of a renewal no rival can have taken that host id.</summary>
@@ -85,12 +85,11 @@ public sealed record LeaseTiming
     }
 
     /// <summary>How long another host's lease must stay unchanged, on our clock, before it is dead.</summary>
-    /// <param name="itsIoTimeout">From its sector; zero when it states none.</param>
-    /// <param name="itsWatchdog">From its host record; null when it has none.</param>
+    /// <param name="itsIoTimeout">The I/O timeout in that host's sector; zero if it has none.</param>
+    /// <param name="itsWatchdog">The watchdog timeout in that host's record; null if it has no record.</param>
     /// <remarks>
-    /// R19: the largest of own, owner's and pool's values; at least 60 s of watchdog for a host without a record of ours.
-    /// One part in a thousand on top: our clock may run faster than the holder's, and with W = 0 there is nothing else between
-    /// its deadline and our takeover.
+    /// R19: uses the larger of our and that host's timeouts, with W at least 60 s for a host without a record. Another 0.1 % is added
+    /// because our clock may run faster than the holder's, and with W = 0 nothing else separates its deadline from our takeover.
     /// </remarks>
     public TimeSpan DeadAfter(TimeSpan itsIoTimeout, TimeSpan? itsWatchdog)
     {
@@ -99,7 +98,7 @@ public sealed record LeaseTiming
         return wait + wait * ClockRatePartsPerMillion / 1_000_000;
     }
 
-    /// <summary>The arithmetic for people, one duration a line.</summary>
+    /// <summary>Formats the durations and their formulas for display, one per line.</summary>
     public string Explain() => $"""
         io timeout T          {Seconds(IoTimeout)}
         watchdog timeout W    {Seconds(WatchdogTimeout)}{(WatchdogTimeout == TimeSpan.Zero ? "  (none: a write stuck in the kernel of a dead leader may land late)" : "")}

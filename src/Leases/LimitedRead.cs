@@ -1,12 +1,12 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>One read and its time limit: ends with whichever comes first.</summary>
-/// <remarks>A host looks at its leases every second for as long as it runs: one task and one timer for each look.</remarks>
+/// <summary>A read with a timeout. The task completes with whichever comes first.</summary>
+/// <remarks>A host polls its leases every second, so each read is kept to one task and one timer.</remarks>
 internal sealed class LimitedRead(long offsetBytes, int bytes, TimeSpan limit) : TaskCompletionSource<string?>
 {
     private ITimer? timer;
 
-    /// <returns>Null when it was read, otherwise what failed.</returns>
+    /// <returns>Null on success, otherwise the error.</returns>
     public Task<string?> Begin(ILeaseArea area, Memory<byte> buffer, TimeProvider clock)
     {
         _ = ReadAsync(area, buffer);
@@ -21,7 +21,7 @@ internal sealed class LimitedRead(long offsetBytes, int bytes, TimeSpan limit) :
             return Task;
         }
 
-        // Exchanged, not assigned: if the read returns on another thread just now, one of both sees what the other did.
+        // The exchange is a memory barrier: the read may be completing on another thread, and one side should dispose of the timer.
         Interlocked.Exchange(ref timer, clock.CreateTimer(static read => ((LimitedRead)read!).TookTooLong(), this, limit, Timeout.InfiniteTimeSpan));
         if (Task.IsCompleted)
         {
@@ -41,7 +41,7 @@ internal sealed class LimitedRead(long offsetBytes, int bytes, TimeSpan limit) :
         }
         catch (IOException failure)
         {
-            // A value: whoever stopped waiting would otherwise leave an exception that nobody observes.
+            // The error is returned, not thrown, because it would go unobserved if the caller has stopped waiting.
             timer?.Dispose();
             TrySetResult(failure.Message);
         }

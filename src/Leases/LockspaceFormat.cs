@@ -2,14 +2,16 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases;
 
-/// <summary>Makes a new lockspace: one sector per host id, all free.</summary>
+/// <summary>Formats a lockspace: one sector per host id, all free.</summary>
 public static class LockspaceFormat
 {
-    /// <param name="area">At least one area of the geometry, from its first byte. Everything in it is overwritten.</param>
-    /// <param name="ioTimeoutSecondsOfHostId">1 to 255 for each host id: what the first to join under it waits is 2 × this.</param>
+    /// <param name="area">The lockspace is written at its start, overwriting <see cref="LeaseGeometry.AlignBytes"/> bytes.</param>
+    /// <param name="ioTimeoutSecondsOfHostId">
+    /// Returns 1 to 255 for each host id. The first host to join under that id waits at least twice as long.
+    /// </param>
     /// <remarks>Byte-identical to sanlock 3.8.5 "direct init -s" when all io timeouts are equal.</remarks>
-    /// <exception cref="ArgumentException">Name, io timeout or size of the area do not fit.</exception>
-    /// <exception cref="IOException">The storage failed; the area is no lockspace then.</exception>
+    /// <exception cref="ArgumentException">The name, an I/O timeout or the size of the area is invalid.</exception>
+    /// <exception cref="IOException">The storage failed; the area must not be used as a lockspace.</exception>
     public static async ValueTask InitialiseAsync(
         ILeaseArea area, LeaseGeometry geometry, string lockspace, Func<int, int> ioTimeoutSecondsOfHostId)
     {
@@ -28,8 +30,7 @@ public static class LockspaceFormat
             Fresh(geometry, name, ioTimeout).Format(Sector(image, geometry, hostId));
         }
 
-        // The whole area goes out without the first magic, and the magic last: a crash in between leaves nothing
-        // that a host could take for a lockspace, half of it made of old sectors.
+        // Write the first sector's magic last, so that a crash cannot leave a valid-looking lockspace that still contains old sectors.
         var first = image[..geometry.SectorSize];
         image.AsSpan(0, sizeof(uint)).Clear();
         await area.WriteAsync(0, image);

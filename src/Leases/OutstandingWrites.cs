@@ -1,6 +1,6 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>Counts writes that were issued and have not returned, over all areas a host id writes.</summary>
+/// <summary>Counts the writes in flight to all lease areas of one host id.</summary>
 internal sealed class OutstandingWrites
 {
     private readonly Lock gate = new();
@@ -9,7 +9,7 @@ internal sealed class OutstandingWrites
 
     public bool Any => Volatile.Read(ref count) > 0;
 
-    /// <summary>Completes when none is out.</summary>
+    /// <summary>Completes when no write is in flight.</summary>
     public Task WhenNone()
     {
         lock (gate)

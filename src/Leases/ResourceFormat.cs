@@ -3,13 +3,15 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases;
 
-/// <summary>Makes a new resource: leader, request record and empty votes; free, version 0.</summary>
+/// <summary>Formats a free resource at version 0: leader record, request record and empty votes.</summary>
 public static class ResourceFormat
 {
     /// <param name="offsetBytes">Multiple of the geometry's area size. One area from there is overwritten.</param>
-    /// <param name="numHosts">Host ids that may take it, which bounds what a ballot reads; null for all of the geometry.</param>
+    /// <param name="numHosts">
+    /// The highest host id that may acquire it, which limits how much a ballot reads; null for the geometry's maximum.
+    /// </param>
     /// <remarks>Byte-identical to sanlock 3.8.5 "direct init -r".</remarks>
-    /// <exception cref="ArgumentException">A name, the number of hosts or the place do not fit.</exception>
+    /// <exception cref="ArgumentException">A name, the number of hosts or the offset is invalid.</exception>
     /// <exception cref="IOException">The storage failed; initialise again.</exception>
     public static async ValueTask InitialiseAsync(
         ILeaseArea area, long offsetBytes, LeaseGeometry geometry, string lockspace, string resource, int? numHosts = null)
@@ -20,7 +22,7 @@ public static class ResourceFormat
             throw new ArgumentException($"{numHosts} hosts do not fit this geometry; use 1 to {geometry.MaxHosts}", nameof(numHosts));
         }
 
-        // A mebibyte for every volume that is created: lent.
+        // Pooled, because every volume creation needs at least 1 MiB here.
         var buffer = ArrayPool<byte>.Shared.Rent(geometry.AlignBytes);
         var image = buffer.AsMemory(0, geometry.AlignBytes);
         image.Span.Clear();
@@ -28,12 +30,12 @@ public static class ResourceFormat
         leader.Format(image.Span[..geometry.SectorSize]);
         new RequestRecord(RequestRecord.CurrentVersion, 0, 0).Format(image.Span.Slice((int)geometry.RequestOffset, geometry.SectorSize));
         await area.WriteAsync(offsetBytes, image);
-        // Not after a failure: nobody knows then whether the device is done with the memory.
+        // Deliberately not in a finally block: after a failure the device may still be using the buffer.
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
-    /// <summary>The first sector of a resource that nobody holds, for all hosts of the geometry; for repairing one that is damaged.</summary>
-    /// <param name="version">The highest that was ever given: the next owner gets a higher one.</param>
+    /// <summary>Builds a free leader sector for all hosts of the geometry, to replace a corrupt one.</summary>
+    /// <param name="version">The highest version ever granted. The next owner gets a higher one.</param>
     public static byte[] FreeLeader(LeaseGeometry geometry, string lockspace, string resource, ulong version)
     {
         var sector = new byte[geometry.SectorSize];

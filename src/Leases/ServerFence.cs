@@ -1,6 +1,6 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>No watchdog, where the storage itself refuses the late writes of a host that it has not heard of.</summary>
+/// <summary>Replaces the watchdog where the file server itself rejects the late writes of an unresponsive host.</summary>
 public sealed class ServerFence : IWatchdog
 {
     public bool IsUnsafe => false;

@@ -2,17 +2,17 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Ballot;
 
-/// <summary>One Disk Paxos ballot of one host, as steps without I/O: who owns the resource in this lease version?</summary>
+/// <summary>One host's Disk Paxos ballot for the owner of a lease version, as a state machine without I/O.</summary>
 /// <remarks>
-/// Votes are taken in one by one, so that a scan need not be a snapshot: each sector is read at its own moment.
+/// Votes are processed one at a time, so a scan need not read all sectors atomically.
 /// <code>
 /// host 1                                       host 2
-///   promises 5, accepts its value, sleeps
+///   promises 5, accepts its value, stalls
 ///                                                promises 9, reads host 1's value, adopts it, decides it
-///   wakes, reads 9 > 5, gives up                 ← the agreed owner is host 1, which must find that out from the leader record
+///   resumes, reads 9 > 5, aborts               ← the agreed owner is host 1, which must learn that from the leader record
 /// </code>
-/// Source: Gafni and Lamport, Disk Paxos; record use as in sanlock 3.8.5, paxos_lease.c. Every interleaving of two and three hosts is
-/// tried by the tests on this very type.
+/// Source: Gafni and Lamport, Disk Paxos; the records are used as in sanlock 3.8.5, paxos_lease.c. The tests run this type through every
+/// interleaving of two and three hosts.
 /// </remarks>
 public readonly record struct BallotRound
 {
@@ -30,23 +30,25 @@ public readonly record struct BallotRound
 
     public BallotEnd End { get; private init; }
 
-    /// <summary>What we propose; from <see cref="BallotPhase.WriteAccept"/> on perhaps somebody else's.</summary>
+    /// <summary>The proposed owner: this host, unless the ballot has adopted a value that another host accepted.</summary>
     public OwnerValue Value { get; private init; }
 
-    /// <summary>Whose vote the scan takes in next.</summary>
+    /// <summary>The host whose vote the scan processes next.</summary>
     public int NextHost { get; private init; }
 
-    /// <summary>Whose vote could not be believed, when <see cref="End"/> says so.</summary>
+    /// <summary>The host whose vote aborted the ballot.</summary>
     public int BadHost { get; private init; }
 
-    /// <summary>The larger number that ended it, when <see cref="End"/> says so.</summary>
+    /// <summary>The rival's ballot number, if <see cref="End"/> is <see cref="BallotEnd.LargerNumber"/>.</summary>
     public ulong RivalNumber { get; private init; }
 
     private ulong HighestAccepted { get; init; }
 
     private uint Flags { get; init; }
 
-    /// <param name="isRetracted">We took a proposal for this version back: our votes on it go on saying released.</param>
+    /// <param name="isRetracted">
+    /// This host retracted a proposal for this version, so its votes on that version keep the released flag.
+    /// </param>
     public static BallotRound Start(int hostId, int numHosts, ulong version, ulong number, OwnerValue own, bool isRetracted = false) => new()
     {
         Flags = isRetracted ? BallotBlock.ReleasedFlag : 0,
@@ -58,7 +60,7 @@ public readonly record struct BallotRound
         Phase = BallotPhase.WritePromise,
     };
 
-    /// <summary>The vote to write now; afterwards the one that stands on disk.</summary>
+    /// <summary>The vote to write in a write phase; in the following scan, the vote expected on disk.</summary>
     public BallotBlock VoteToWrite => Phase is BallotPhase.WritePromise or BallotPhase.ScanPromises
         ? new BallotBlock(Number, 0, default, Version, Flags)
         : new BallotBlock(Number, Number, Value, Version, Flags);
@@ -70,7 +72,7 @@ public readonly record struct BallotRound
         _ => throw new InvalidOperationException($"a ballot in phase {Phase} writes nothing"),
     };
 
-    /// <summary>Takes in the vote of <see cref="NextHost"/>.</summary>
+    /// <summary>Processes the vote of <see cref="NextHost"/>.</summary>
     public BallotRound Saw(BallotBlock vote)
     {
         if (Phase is not (BallotPhase.ScanPromises or BallotPhase.ScanAccepts))
@@ -80,7 +82,7 @@ public readonly record struct BallotRound
 
         if (NextHost == HostId)
         {
-            // Ballots of one host id from two processes destroy each other; better to stop at the first sign.
+            // Two processes with the same host id overwrite each other's votes, so abort at the first sign of that.
             return vote == VoteToWrite ? Next(this) : GiveUp(BallotEnd.OwnVoteChanged);
         }
 
@@ -94,13 +96,13 @@ public readonly record struct BallotRound
             return GiveUp(BallotEnd.LargerNumber) with { RivalNumber = vote.Promised };
         }
 
-        // A value that was accepted may have been decided already: it must be carried on, even if it makes somebody else the owner.
+        // An accepted value may already be decided, so it must be adopted even if it makes another host the owner.
         var carryOn = Phase == BallotPhase.ScanPromises && !vote.Value.IsNone && vote.Accepted > HighestAccepted;
         return Next(carryOn ? this with { Value = vote.Value, HighestAccepted = vote.Accepted } : this);
     }
 
-    /// <summary>The vote of <see cref="NextHost"/> cannot be believed.</summary>
-    /// <remarks>R29: ends the ballot. Read as "never voted" it could hide a decided owner, and two hosts would commit different ones.</remarks>
+    /// <summary>Aborts the ballot because the vote of <see cref="NextHost"/> is invalid.</summary>
+    /// <remarks>R29: treating it as "never voted" could hide a decided owner, and two hosts would commit different owners.</remarks>
     public BallotRound SawUnreadable() => GiveUp(BallotEnd.UnreadableVote);
 
     private BallotRound GiveUp(BallotEnd end) => this with { Phase = BallotPhase.GivenUp, End = end, BadHost = NextHost };

@@ -2,20 +2,22 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>Taking a host id, as steps: each input is answered with what to do next. No I/O, no clock.</summary>
+/// <summary>The state machine that acquires a host id. Each input returns the next step; it does no I/O and reads no clock.</summary>
 /// <remarks>
 /// A delta lease (Chockler and Malkhi's light-weight lease): write, wait longer than any rival's write could take, and read back.
 /// <code>
 /// free, or held under our own name      write ── wait 2 To ── read: ours? joined
 /// just renewed in this boot (R33)       write ── read: ours? joined
-/// held under our own name, by a copy?   watch 3 To + 0.5 s without a change, then as above
-/// held under another name               watch 8 To + W without a change, then as above
+/// our own name, but perhaps a clone     watch 3 To + 0.5 s without a change, then as if free
+/// held under another name               watch 8 To + W without a change, then as if free
 /// </code>
-/// To is the larger of our io timeout and the one that stands <em>on disk</em>: whoever wrote it may still be acting by it, and a rival
-/// of our own pool acts by ours (R19). sanlock takes the one on disk alone. All times are since boot, own clock.
+/// To is the larger of our I/O timeout and the one <em>on disk</em>: the last holder may still be using that one, and a rival in our pool
+/// uses ours (R19). The watch for a clone uses only the one on disk, as sanlock does throughout. All times are on our boot clock.
 /// Source: sanlock 3.8.5, delta_lease.c; waits measured.
 /// </remarks>
-/// <param name="isFormerLife">R30: asked of a generation that our own name held: was that this machine, and has it ended? Null: it was.</param>
+/// <param name="isFormerLife">
+/// R30: whether a generation held under our name belonged to a process of this machine that has exited. If null, that is assumed.
+/// </param>
 /// <param name="isRestart">R33: this process has not held the host id before, and <paramref name="isFormerLife"/> checks the boot.</param>
 internal sealed class HostIdJoin(
     LeaseName hostName, int hostId, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf,
@@ -26,16 +28,18 @@ internal sealed class HostIdJoin(
     private TimeSpan seenAt;
     private TimeSpan? joinWaitEnds;
 
-    /// <summary>What we wrote last; null before.</summary>
+    /// <summary>The last record written, or null before the first write.</summary>
     public LeaderRecord? Written { get; private set; }
 
-    /// <summary>When that write was about to be issued.</summary>
+    /// <summary>The time just before <see cref="Written"/> was issued.</summary>
     public TimeSpan IssuedAt { get; private set; }
 
     public static JoinEffect Begin() => JoinEffect.ReadSector;
 
-    /// <param name="askedAt">Before the read was issued: what it proves is proven for then, however long the answer took to reach us.</param>
-    /// <param name="answeredAt">After it returned.</param>
+    /// <param name="askedAt">
+    /// The time before the read was issued. The sector is proven unchanged only up to then, however long the read took.
+    /// </param>
+    /// <param name="answeredAt">The time after the read completed.</param>
     public JoinEffect Read(LeaderRecord now, TimeSpan askedAt, TimeSpan answeredAt)
     {
         if (Written is not null)
@@ -68,7 +72,7 @@ internal sealed class HostIdJoin(
             return JoinEffect.WriteSector;
         }
 
-        // A live holder renews every 2 To: looking that often answers "busy" in seconds instead of minutes.
+        // A live holder renews every 2 To, so polling at that rate reports "busy" in seconds instead of minutes.
         var look = LeaseTiming.JoinFreeOf(OnDiskTimeout(now)) + LeaseTiming.RenewalPause;
         var left = dead - (answeredAt - seenAt) + TimeSpan.FromMilliseconds(1);
         return new JoinEffect.Wait(left < look ? Max(left, TimeSpan.FromMilliseconds(1)) : look);
@@ -98,7 +102,9 @@ internal sealed class HostIdJoin(
         return Written = Written with { Timestamp = LeaseClock.OnDisk(now, Written.Timestamp) };
     }
 
-    /// <param name="now">After the write returned. The wait counts from here: until then the write may not have been visible.</param>
+    /// <param name="now">
+    /// The time after the write completed. The wait starts here, because the write may not have been visible earlier.
+    /// </param>
     public JoinEffect Wrote(TimeSpan now)
     {
         // R19: a rival's write may take as long as ours may.
@@ -125,7 +131,7 @@ internal sealed class HostIdJoin(
                 "check the storage and try again"));
         }
 
-        // The record on disk asked for a longer wait than our own lease lasts: renew meanwhile, or others see us dead.
+        // The timeout on disk can require a longer wait than our own lease lasts. Renew meanwhile, or other hosts declare us dead.
         return askedAt < joinWaitEnds ? JoinEffect.WriteSector : new JoinEffect.Done(new JoinOutcome.Joined(now.OwnerGeneration));
     }
 

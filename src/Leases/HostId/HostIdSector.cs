@@ -2,10 +2,10 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>One host id's sector, checked against what it must be.</summary>
+/// <summary>Parses and validates the sector of one host id.</summary>
 internal static class HostIdSector
 {
-    /// <param name="record">What the bytes say; null when not even that can be told.</param>
+    /// <param name="record">The parsed record, even if it is invalid; null if the sector cannot be parsed.</param>
     public static RecordError Check(
         ReadOnlySpan<byte> sector, LeaseGeometry geometry, LeaseName lockspace, int hostId, out LeaderRecord? record)
     {
@@ -25,7 +25,7 @@ internal static class HostIdSector
             return RecordError.WrongGeometry;
         }
 
-        // R20: with NO_TIMEOUT a dead owner never expires, DEAD_EXT ends a life by decree, CAW forbids plain writes.
+        // R20: with NO_TIMEOUT a dead owner never expires, DEAD_EXT declares a host dead without a timeout, and CAW forbids plain writes.
         if ((record.Flags & LeaderFlags.Unsupported) != 0)
         {
             return RecordError.UnsupportedFlags;

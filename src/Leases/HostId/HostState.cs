@@ -1,12 +1,12 @@
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>What may be concluded about a host from its sector not changing.</summary>
+/// <summary>A host's state, derived from how long its sector has been unchanged.</summary>
 public enum HostState
 {
-    /// <summary>Nobody holds this host id.</summary>
+    /// <summary>No host holds this host id.</summary>
     Free,
 
-    /// <summary>Held, but not yet seen to change since we began to look: counts as alive.</summary>
+    /// <summary>Held, but no renewal has been observed yet. The host counts as alive.</summary>
     Unknown,
 
     /// <summary>Seen to renew within 8 T.</summary>
@@ -18,6 +18,6 @@ public enum HostState
     /// <summary>Did not renew for 8 T + W: whatever it held may be taken.</summary>
     Dead,
 
-    /// <summary>The sector cannot be believed: counts as alive.</summary>
+    /// <summary>The sector is invalid. The host counts as alive.</summary>
     Unreadable,
 }

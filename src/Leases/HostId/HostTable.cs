@@ -2,26 +2,28 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>All host ids of a lockspace as this host sees them. Written by joins and renewals, read by anybody.</summary>
-/// <remarks>Clocks of two hosts are never compared: a host lives while its sector keeps changing on <em>our</em> clock.</remarks>
+/// <summary>This host's view of all host ids in a lockspace. Joins and renewals update it; any thread may read it.</summary>
+/// <remarks>
+/// The clocks of two hosts are never compared: a host is alive while its sector keeps changing, timed by <em>our</em> clock.
+/// </remarks>
 public sealed class HostTable
 {
     private readonly HostSighting?[] sightings;
 
-    /// <summary>Each host id's record as the last look found it: what did not change is not parsed again.</summary>
+    /// <summary>Each host id's record as last read, so that unchanged records are not parsed again.</summary>
     /// <remarks>
-    /// Kept when we lose and take our host id again. A first look that had nothing to compare with would take everything for changed, make
-    /// a dead host look alive, and leave its lease with it for another 8 T + W.
+    /// The records survive a rejoin. Otherwise every record would count as changed, and a dead host would keep its leases for another 8 T +
+    /// W.
     /// </remarks>
     private readonly byte[] seenBytes;
 
-    /// <summary>Host ids in use, or that cannot be read, in order. Replaced, never changed: anybody reads it.</summary>
+    /// <summary>The host ids that were ever held or are unreadable, sorted. Copy-on-write, because any thread may read it.</summary>
     private volatile int[] used = [];
 
-    /// <summary>The last look, for ids that are not in use: all of them share it.</summary>
+    /// <summary>The last read, shared by all unused host ids.</summary>
     private volatile LastLook? last;
 
-    /// <summary>The last look that went furthest, for those behind the end of the others.</summary>
+    /// <summary>The last of the longest reads, for unused host ids beyond the end of a shorter read.</summary>
     private volatile LastLook? whole;
     private readonly LeaseGeometry geometry;
     private readonly LeaseName lockspace;
@@ -36,7 +38,7 @@ public sealed class HostTable
         seenBytes = new byte[(geometry.MaxHosts + 1) * LeaderRecord.SizeBytes];
     }
 
-    /// <summary>Every host id that was ever used, in order; ids that nobody ever held are left out. Empty before the first join.</summary>
+    /// <summary>The host ids that were ever held or are unreadable, in order. Empty before the first join.</summary>
     public IReadOnlyList<HostView> Snapshot()
     {
         List<HostView> views = [];
@@ -48,10 +50,10 @@ public sealed class HostTable
         return views;
     }
 
-    /// <summary>The highest host id in use, or that cannot be read, as far as any look has shown; 0 before the first.</summary>
+    /// <summary>The highest host id known to have been held or to be unreadable; 0 before the first read.</summary>
     public int HighestUsed => used is [.., var highest] ? highest : 0;
 
-    /// <returns>Null when we have not looked yet.</returns>
+    /// <returns>Null if the host id's sector has not been read yet.</returns>
     public HostView? Find(int hostId)
     {
         if (Sighting(hostId) is not { } seen)
@@ -76,8 +78,8 @@ public sealed class HostTable
     internal HostSighting? Sighting(int hostId) =>
         hostId >= 1 && hostId < sightings.Length ? Volatile.Read(ref sightings[hostId]) : null;
 
-    /// <summary>Takes in one look at the area.</summary>
-    /// <param name="area">From the first sector on; may be shorter than the area.</param>
+    /// <summary>Updates the table from one read of the lockspace.</summary>
+    /// <param name="area">The lockspace from its first sector; may be only a prefix.</param>
     internal void Look(ReadOnlySpan<byte> area, TimeSpan askedAt, TimeSpan answeredAt)
     {
         for (var id = 1; id <= geometry.MaxHosts && geometry.HostIdOffset(id) < area.Length; id++)
@@ -93,7 +95,7 @@ public sealed class HostTable
             }
             else if (IsUsed(known))
             {
-                // Those that nobody ever held share one time, below; there are two thousand of them.
+                // Unused host ids, of which there are up to 2000, share the read time that is set below.
                 Volatile.Write(ref sightings[id], known with { LastLook = askedAt });
             }
         }
@@ -106,7 +108,9 @@ public sealed class HostTable
 
     private Span<byte> SeenBytes(int id) => seenBytes.AsSpan(id * LeaderRecord.SizeBytes, LeaderRecord.SizeBytes);
 
-    /// <summary>Ids that nobody ever held look all the same: the first look need not parse two thousand of them.</summary>
+    /// <summary>
+    /// Whether an unused id that this read saw first has the same bytes. This saves parsing up to 2000 identical records.
+    /// </summary>
     private bool IsLike(int id, ReadOnlySpan<byte> bytes, TimeSpan answeredAt) =>
         Sighting(id) is { } seen && !IsUsed(seen) && seen.FirstLook == answeredAt && bytes.SequenceEqual(SeenBytes(id));
 

@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>What joining wants done next.</summary>
+/// <summary>The next step of a join.</summary>
 internal abstract record JoinEffect
 {
     private JoinEffect()
@@ -13,7 +13,7 @@ internal abstract record JoinEffect
 
     public sealed record Wait(TimeSpan Time) : JoinEffect;
 
-    /// <summary>Take the time, then write <see cref="HostIdJoin.RecordAt"/> of it.</summary>
+    /// <summary>Read the clock, then write the record that <see cref="HostIdJoin.RecordAt"/> returns for that time.</summary>
     public sealed record Write : JoinEffect;
 
     public sealed record Done(JoinOutcome Outcome) : JoinEffect;

@@ -2,14 +2,14 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>How an attempt to take a host id ended.</summary>
+/// <summary>The result of an attempt to acquire a host id.</summary>
 public abstract record JoinOutcome
 {
     private JoinOutcome()
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use inside messages.</summary>
     public sealed override string ToString() => this switch
     {
         Joined => "the host id is held",
@@ -22,11 +22,11 @@ public abstract record JoinOutcome
     /// <summary>The host id is ours until <see cref="LeaseKeeper.Deadline"/>; renewing must begin now.</summary>
     public sealed record Joined(ulong Generation) : JoinOutcome;
 
-    /// <summary>Another living host uses this host id.</summary>
+    /// <summary>Another live host uses this host id.</summary>
     public sealed record Busy(string Holder, ulong Generation, string Why) : JoinOutcome;
 
-    /// <summary>What lies on disk does not allow it.</summary>
-    /// <param name="SectorOffsetBytes">Where in the lease area.</param>
+    /// <summary>The host id's sector is invalid or unsupported.</summary>
+    /// <param name="SectorOffsetBytes">The offset of that sector in the lease area.</param>
     public sealed record Refused(RecordError Error, long SectorOffsetBytes, string Text) : JoinOutcome;
 
     /// <summary>The storage did not answer in time or failed. A write of ours may still land; nothing was granted.</summary>

@@ -1,23 +1,23 @@
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>Why renewing a host id ended.</summary>
-/// <param name="Text">For people: what failed, why, what to do.</param>
+/// <summary>Why the renewals of a host id stopped.</summary>
+/// <param name="Text">The cause and the remedy, for the operator.</param>
 public sealed record LeaseLost(LeaseLostReason Reason, string Text);
 
 public enum LeaseLostReason
 {
-    /// <summary>The caller asked for it; the host id is still held until its deadline or <see cref="LeaseKeeper.LeaveAsync"/>.</summary>
+    /// <summary>The caller stopped them. The host id is still held until its deadline or <see cref="LeaseKeeper.LeaveAsync"/>.</summary>
     Stopped,
 
     /// <summary>No renewal succeeded in time.</summary>
     Expired,
 
-    /// <summary>Another host, name or generation stands in our sector.</summary>
+    /// <summary>Our sector contains another owner id, name or generation.</summary>
     TakenByOther,
 
-    /// <summary>Our sector cannot be believed, or holds something we did not write.</summary>
+    /// <summary>Our sector is invalid, or contains a record that we did not write.</summary>
     SectorDamaged,
 
-    /// <summary>The lockspace lies elsewhere. Its keeper cannot see that; whoever reads the volume group can.</summary>
+    /// <summary>The lockspace has moved (R23). This is detected from the volume group metadata, not by <see cref="LeaseKeeper"/>.</summary>
     Moved,
 }

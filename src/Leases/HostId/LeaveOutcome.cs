@@ -1,13 +1,13 @@
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>How giving a host id back ended.</summary>
+/// <summary>The result of releasing a host id.</summary>
 public abstract record LeaveOutcome
 {
     private LeaveOutcome()
     {
     }
 
-    /// <summary>The sector says free: others need not wait.</summary>
+    /// <summary>The sector is marked free, so other hosts need not wait.</summary>
     public sealed record Left : LeaveOutcome;
 
     /// <summary>The host id is left to expire: others wait until it is provably dead.</summary>

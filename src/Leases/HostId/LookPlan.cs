@@ -4,9 +4,8 @@ namespace OvirtSpm.Leases.HostId;
 
 /// <summary>How much of the lockspace the next renewal reads.</summary>
 /// <remarks>
-/// sanlock reads all of it every time (1 MiB per host every 2 T). Only host ids in use say anything, so we read as far as the highest
-/// one, at least 128 KiB, and everything on every eighth turn: a host that joins above is seen a few renewals later, and being seen late
-/// only makes its death be concluded later.
+/// sanlock reads all of it every time (1 MiB per host every 2 T). We read up to the highest used host id, at least 128 KiB, and everything
+/// on every eighth renewal. A host that joins with a higher id is noticed a few renewals late, which can only delay declaring it dead.
 /// </remarks>
 internal sealed class LookPlan(LeaseGeometry geometry, int self, int firstTurn)
 {

@@ -2,11 +2,15 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.HostId;
 
-/// <summary>Is the sector of our host id still what we left there?</summary>
+/// <summary>Checks that our host id's sector still contains what we last wrote.</summary>
 internal static class RenewalCheck
 {
-    /// <param name="lastWriteSucceeded">After a write that failed or timed out either the old or the new bytes may stand there.</param>
-    /// <returns>Null while the host id is ours. Anything else ends everything at once, without a retry: somebody else writes our sector.</returns>
+    /// <param name="lastWriteSucceeded">
+    /// If false, the last write failed or timed out, and the sector may contain the old or the new record.
+    /// </param>
+    /// <returns>
+    /// Null while the host id is ours. Otherwise it is lost at once, without a retry, because the sector has another writer.
+    /// </returns>
     public static LeaseLost? Judge(RecordError error, LeaderRecord? now, LeaderRecord written, bool lastWriteSucceeded)
     {
         if (error == RecordError.WrongOwner || (now is not null && error == RecordError.None && !SameLife(now, written)))

@@ -24,15 +24,19 @@ public readonly record struct BallotBlock(ulong Promised, ulong Accepted, OwnerV
     private const int ChecksumOffset = 48;
     private const int FlagsOffset = 52;
 
-    /// <summary>The owner this host was voted in as gave the lease back, even if the leader record does not say so.</summary>
+    /// <summary>
+    /// Whether this host has released the lease version that it voted on, even if the leader record still names it as owner.
+    /// </summary>
     public bool IsReleased => (Flags & ReleasedFlag) != 0;
 
     public BallotBlock Released() => this with { Flags = Flags | ReleasedFlag };
 
     /// <param name="sector">At least 56 bytes from the start of the host's sector.</param>
     /// <param name="vote">Meaningless unless the result is <see cref="RecordError.None"/>.</param>
-    /// <returns><see cref="RecordError.WrongChecksum"/> if the bytes cannot be believed. R29: give up the ballot then; a damaged
-    /// vote read as "never voted" lets two hosts commit different owners.</returns>
+    /// <returns>
+    /// <see cref="RecordError.WrongChecksum"/> if the vote is corrupt. R29: the ballot must then be aborted; treating the vote as "never
+    /// voted" lets two hosts commit different owners.
+    /// </returns>
     public static RecordError TryParse(ReadOnlySpan<byte> sector, out BallotBlock vote)
     {
         vote = default;
@@ -55,8 +59,8 @@ public readonly record struct BallotBlock(ulong Promised, ulong Accepted, OwnerV
         return neverUsed || checksum == LeaseCrc.Compute(sector[..ChecksumOffset]) ? RecordError.None : RecordError.WrongChecksum;
     }
 
-    /// <summary>As the other one, for the sector of one host: numbers of a host are congruent to its id modulo max_hosts.</summary>
-    /// <remarks>R29: a vote that storage wrote to the wrong place covers one that may have been decisive.</remarks>
+    /// <summary>Also checks that the vote is that host's: a host's ballot numbers are congruent to its id modulo max_hosts.</summary>
+    /// <remarks>R29: a misdirected write may have overwritten a decisive vote.</remarks>
     public static RecordError TryParse(ReadOnlySpan<byte> sector, int hostId, int maxHosts, out BallotBlock vote)
     {
         var error = TryParse(sector, out vote);
@@ -65,7 +69,7 @@ public readonly record struct BallotBlock(ulong Promised, ulong Accepted, OwnerV
             : error;
     }
 
-    /// <summary>Writes the vote over a whole zeroed sector; a shared-mode block that stood there is erased.</summary>
+    /// <summary>Zeroes the sector, including any shared-mode block, and writes the vote into it.</summary>
     public void Format(Span<byte> sector)
     {
         sector.Clear();

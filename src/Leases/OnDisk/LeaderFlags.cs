@@ -12,7 +12,7 @@ public enum LeaderFlags : uint
     /// <summary>Leases of a dead owner never expire by time.</summary>
     NoTimeout = 0x2,
 
-    /// <summary>The host was declared dead by somebody who fenced it otherwise.</summary>
+    /// <summary>The host was declared dead after external fencing.</summary>
     DeadExternally = 0x4,
 
     /// <summary>The leader may only be changed by SCSI COMPARE AND WRITE.</summary>
@@ -24,6 +24,6 @@ public enum LeaderFlags : uint
     Align8M = 0x80,
     AlignMask = Align1M | Align2M | Align4M | Align8M,
 
-    /// <summary>R20: promises this build does not keep, so it takes no lease that carries them.</summary>
+    /// <summary>R20: flags whose guarantees are not implemented. A lease that has one is rejected.</summary>
     Unsupported = NoTimeout | DeadExternally | CompareAndWrite,
 }

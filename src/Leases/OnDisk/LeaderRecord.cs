@@ -90,7 +90,7 @@ public sealed record LeaderRecord
     public int IoTimeoutSeconds => IoTimeoutField & 0xFF;
 
     /// <param name="sector">At least 200 bytes from the start of the sector.</param>
-    /// <param name="leader">What the bytes say, also when they are not believed for their checksum or flags; null otherwise.</param>
+    /// <param name="leader">The parsed record, even if its checksum is wrong; null after any other error.</param>
     public static RecordError TryParse(LeaderKind kind, ReadOnlySpan<byte> sector, out LeaderRecord? leader)
     {
         leader = null;
@@ -118,7 +118,7 @@ public sealed record LeaderRecord
             : RecordError.WrongChecksum;
     }
 
-    /// <summary>Writes the record over a whole zeroed sector: the rest of a lease sector is zero.</summary>
+    /// <summary>Zeroes the sector and writes the record into it.</summary>
     public void Format(Span<byte> sector)
     {
         sector.Clear();

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace OvirtSpm.Leases.OnDisk;
 
-/// <summary>Where things lie inside one lockspace or one resource.</summary>
+/// <summary>The layout of one lockspace or resource.</summary>
 /// <remarks>
 /// <code>
 /// sector  area   hosts  flag        lockspace: sector N − 1 belongs to host id N
@@ -32,7 +32,7 @@ public readonly record struct LeaseGeometry
 
     public LeaderFlags AlignFlag { get; }
 
-    /// <exception cref="ArgumentException">The pair is none of the five of the format.</exception>
+    /// <exception cref="ArgumentException">The pair is not one of the five that the format defines.</exception>
     public static LeaseGeometry For(int sectorSize, int alignBytes) => TryFor(sectorSize, alignBytes, out var geometry)
         ? geometry
         : throw new ArgumentException(
@@ -68,13 +68,13 @@ public readonly record struct LeaseGeometry
         return TryFor((int)Math.Min(leader.SectorSize, int.MaxValue), alignBytes, out geometry);
     }
 
-    /// <summary>Byte of host id <paramref name="hostId"/>'s sector in a lockspace.</summary>
+    /// <summary>The byte offset of a host id's sector in a lockspace.</summary>
     public long HostIdOffset(int hostId) => (long)(Checked(hostId) - 1) * SectorSize;
 
-    /// <summary>Byte of the request record in a resource.</summary>
+    /// <summary>The byte offset of the request record in a resource.</summary>
     public long RequestOffset => SectorSize;
 
-    /// <summary>Byte of host id <paramref name="hostId"/>'s vote in a resource.</summary>
+    /// <summary>The byte offset of a host id's vote in a resource.</summary>
     public long VoteOffset(int hostId) => (long)(Checked(hostId) + 1) * SectorSize;
 
     /// <summary>Bytes a ballot reads: leader, request and all votes, rounded up to a power of two sectors.</summary>

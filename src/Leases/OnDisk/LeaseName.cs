@@ -3,8 +3,10 @@ using System.Text;
 
 namespace OvirtSpm.Leases.OnDisk;
 
-/// <summary>A name of up to 48 bytes as it stands on disk; all 48 bytes are kept, so a record that is written back loses nothing.</summary>
-/// <remarks>Zero padded, no terminator needed at 48 bytes. Two names mean the same if they agree up to the first zero byte.</remarks>
+/// <summary>An on-disk name of up to 48 bytes. All 48 bytes are kept, so a record is written back unchanged.</summary>
+/// <remarks>
+/// The name is zero-padded, and needs no terminator at 48 bytes. Two names match if they agree up to the first zero byte.
+/// </remarks>
 [InlineArray(SizeBytes)]
 public struct LeaseName : IEquatable<LeaseName>
 {
@@ -33,7 +35,7 @@ public struct LeaseName : IEquatable<LeaseName>
 
     public readonly void CopyTo(Span<byte> target) => ((ReadOnlySpan<byte>)this).CopyTo(target);
 
-    /// <summary>Same up to the first zero byte.</summary>
+    /// <summary>Compares the names up to the first zero byte.</summary>
     public readonly bool Means(LeaseName other) => Used(this).SequenceEqual(Used(other));
 
     public readonly bool Equals(LeaseName other) => ((ReadOnlySpan<byte>)this).SequenceEqual(other);
@@ -47,7 +49,7 @@ public struct LeaseName : IEquatable<LeaseName>
         return hash.ToHashCode();
     }
 
-    /// <summary>For people: control characters and bytes that are not UTF-8 are replaced.</summary>
+    /// <summary>The name for display, with control characters and invalid UTF-8 replaced.</summary>
     public override readonly string ToString()
     {
         var text = Encoding.UTF8.GetString(Used(this));

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Leases.OnDisk;
 
-/// <summary>Why a sector is not believed.</summary>
+/// <summary>Why a lease sector was rejected.</summary>
 public enum RecordError
 {
     None = 0,
@@ -8,7 +8,7 @@ public enum RecordError
     /// <summary>Fewer bytes than one record.</summary>
     TooShort,
 
-    /// <summary>Something else lies here, or nothing was ever initialised.</summary>
+    /// <summary>The sector contains other data, or was never initialized.</summary>
     WrongMagic,
 
     /// <summary>A resource that was initialised as "cleared": deliberately not usable.</summary>
@@ -31,10 +31,10 @@ public enum RecordError
     /// <summary>num_hosts is 0, beyond max_hosts, or smaller than this host's id.</summary>
     WrongHostCount,
 
-    /// <summary>NO_TIMEOUT, DEAD_EXT or COMPARE AND WRITE: promises of sanlock 4 and 5 that this build does not keep.</summary>
+    /// <summary>NO_TIMEOUT, DEAD_EXT or COMPARE AND WRITE: features of sanlock 4 and 5 that are not implemented.</summary>
     UnsupportedFlags,
 
-    /// <summary>A host id's sector is held by another host, name or generation than the record says it should be.</summary>
+    /// <summary>The owner id is impossible for this sector, or another process has overwritten this host's vote.</summary>
     WrongOwner,
 
     /// <summary>A valid vote of another host, in this host's sector.</summary>

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Leases.OnDisk;
 
-/// <summary>What to tell a person about a sector that is not believed: what is wrong and what to do.</summary>
+/// <summary>Explains a <see cref="RecordError"/> and its remedy to the operator.</summary>
 public static class RecordErrorText
 {
     public static string Explain(this RecordError error) => error switch

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Leases.OnDisk;
 
-/// <summary>Sector 1 of a resource: somebody asks the owner to let go.</summary>
+/// <summary>Sector 1 of a resource, in which another host can request that the owner release the lease.</summary>
 /// <remarks><code>0 u32 magic 0x08292011   4 u32 version 1.1   8 u64 lease version wanted   16 u32 mode (1 force, 2 graceful)</code>
 /// No checksum. Source: sanlock 3.8.5, sanlock_admin.h and direct init.</remarks>
 public readonly record struct RequestRecord(uint Version, ulong LeaseVersion, uint Mode)

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>How the steps of taking a resource ended.</summary>
+/// <summary>The final state of <see cref="AcquireSteps"/>.</summary>
 public enum AcquireEnd
 {
     None,
 
-    /// <summary>The leader names this life of ours.</summary>
+    /// <summary>The leader record names our host id and generation.</summary>
     Ours,
 
-    /// <summary>The leader names somebody else.</summary>
+    /// <summary>The leader record names another owner.</summary>
     OwnedByOther,
 
-    /// <summary>All ballots we may try were outvoted.</summary>
+    /// <summary>Every permitted ballot was outvoted or failed.</summary>
     Outvoted,
 
     UnreadableVote,

@@ -2,14 +2,14 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>How an attempt to take a resource ended.</summary>
+/// <summary>The result of an attempt to acquire a resource.</summary>
 public abstract record AcquireOutcome
 {
     private AcquireOutcome()
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use inside messages.</summary>
     public sealed override string ToString() => this switch
     {
         Acquired => "it is held",
@@ -31,26 +31,29 @@ public abstract record AcquireOutcome
     /// <param name="Name">The owner's unique host name, when its sector could be read.</param>
     public sealed record OwnedByLiveHost(int OwnerId, ulong Generation, string? Name) : AcquireOutcome;
 
-    /// <summary>The owner does not renew, but it is not yet proven that it stopped.</summary>
-    /// <param name="Remaining">The longest time until it is.</param>
+    /// <summary>The owner has not been seen to renew recently, but is not yet proven dead.</summary>
+    /// <param name="Remaining">The time until it is proven dead, unless it renews.</param>
     public sealed record OwnerMayLive(int OwnerId, ulong Generation, string? Name, TimeSpan Remaining) : AcquireOutcome;
 
-    /// <summary>Somebody holds it shared.</summary>
+    /// <summary>Other hosts hold the resource in shared mode.</summary>
     public sealed record SharedByLiveHosts(IReadOnlyList<int> HostIds) : AcquireOutcome;
 
-    /// <summary>What lies on disk does not allow it.</summary>
-    /// <param name="SectorOffsetBytes">Where in the resource's area.</param>
+    /// <summary>A sector that the attempt depends on is invalid or unsupported.</summary>
+    /// <param name="SectorOffsetBytes">The offset of that sector in the resource, or in the lockspace if it is the owner's host id.</param>
     public sealed record Refused(RecordError Error, long SectorOffsetBytes, string Text) : AcquireOutcome;
 
-    /// <summary>Our host id's deadline passed while we tried: nothing is ours.</summary>
+    /// <summary>Our host id was lost during the attempt; nothing was granted.</summary>
     public sealed record LostHostId(string Text) : AcquireOutcome;
 
     /// <summary>Rivals kept outvoting us; try again after a pause.</summary>
     public sealed record Contended(string Text) : AcquireOutcome;
 
-    /// <summary>The storage did not answer, before anything could have made us owner.</summary>
+    /// <summary>I/O failed before anything could have made this host the owner.</summary>
     public sealed record IoFailed(string Text) : AcquireOutcome;
 
-    /// <summary>It ended after our proposal was out, or while the leader named us: we may be owner, now or later. Acquire again for the answer.</summary>
+    /// <summary>
+    /// The attempt failed after our proposal was issued, or while the leader record named us. This host may be or become the owner; acquire
+    /// again to find out.
+    /// </summary>
     public sealed record Unknown(string Text) : AcquireOutcome;
 }

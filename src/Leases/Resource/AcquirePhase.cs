@@ -1,18 +1,18 @@
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>What taking a resource needs next.</summary>
+/// <summary>The next step in acquiring a resource.</summary>
 public enum AcquirePhase
 {
     /// <summary>Read leader and all votes.</summary>
     ReadAll,
 
-    /// <summary>Somebody else owns it: find out whether that host still lives.</summary>
+    /// <summary>Another host owns the resource: check whether it is alive.</summary>
     JudgeOwner,
 
-    /// <summary>Read the leader again: did anybody commit meanwhile?</summary>
+    /// <summary>Reread the leader record, in case another host has committed meanwhile.</summary>
     ReadLeader,
 
-    /// <summary>Do what <see cref="AcquireSteps.Round"/> needs.</summary>
+    /// <summary>Perform the next step of <see cref="AcquireSteps.Round"/>.</summary>
     Ballot,
 
     /// <summary>Write <see cref="AcquireSteps.LeaderToWrite"/>.</summary>

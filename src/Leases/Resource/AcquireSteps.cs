@@ -3,10 +3,13 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>Taking a resource exclusively, as steps without I/O or time: leader, owner, ballots, leader.</summary>
+/// <summary>
+/// The state machine that acquires a resource exclusively: read the leader record, check the owner, run ballots, write the leader record.
+/// It does no I/O and reads no clock.
+/// </summary>
 /// <remarks>
-/// The leader record says who owns the resource in which version; a ballot decides the next version; whoever learns the decision may
-/// write it into the leader, also for another host. Source: sanlock 3.8.5, paxos_lease.c; ballot numbers measured.
+/// The leader record names the owner and the lease version, and a ballot decides the next version. Any host that learns the decision may
+/// write it to the leader record, even for another owner. Source: sanlock 3.8.5, paxos_lease.c; ballot numbers measured.
 /// </remarks>
 public readonly record struct AcquireSteps
 {
@@ -16,29 +19,29 @@ public readonly record struct AcquireSteps
 
     public AcquireEnd End { get; private init; }
 
-    /// <summary>As read last; at the end what we know to stand on disk.</summary>
+    /// <summary>The leader record as last read or written.</summary>
     public LeaderRecord? Leader { get; private init; }
 
     public BallotRound Round { get; private init; }
 
     public int BallotsLeft { get; private init; }
 
-    /// <summary>A vote of ours proposes an owner: from now on rivals may make it the owner without us.</summary>
+    /// <summary>Our vote may contain a proposed owner, which rivals can commit without our knowledge.</summary>
     public bool ProposalIsOut { get; private init; }
 
-    /// <summary>The vote of ours that stands on disk, as far as we wrote one.</summary>
+    /// <summary>The last vote that this attempt wrote successfully.</summary>
     public BallotBlock OwnVote { get; private init; }
 
-    /// <summary>The highest version for which a vote of ours has said released: from then on it may be free for somebody who has read that.</summary>
+    /// <summary>The highest version for which we have marked our vote as released. Another host may consider that version free.</summary>
     /// <remarks>
     /// <code>
     /// host 1                                       host 2
     ///   proposes itself for 6, is outvoted
     ///                                                adopts host 1's proposal, writes host 1 as owner of 6
-    ///   takes it back: its vote says released        reads that: 6 is free, so it votes on 7
+    ///   retracts: marks its vote released          reads that: 6 is free, so it votes on 7
     ///   tries again, finds itself owner of 6         decides 7: both own it
     /// </code>
-    /// So a version up to this one is no grant, whoever wrote it; it is the step to the next, which is voted on by all.
+    /// A version up to this one therefore never counts as a grant. The host must also win the ballot for the next version.
     /// </remarks>
     public ulong Retracted { get; private init; }
 
@@ -50,15 +53,17 @@ public readonly record struct AcquireSteps
     public static AcquireSteps Begin(OwnerValue self, int ballots, ulong retracted = 0) =>
         new() { Self = self, BallotsLeft = ballots, Retracted = retracted, Phase = AcquirePhase.ReadAll };
 
-    /// <param name="highestPromise">Over all votes, of whatever version.</param>
-    /// <param name="ownVote">As it stands on disk.</param>
-    /// <param name="minimumVersion">Only heeded while we are the owner: then nobody else may commit, and a version may be skipped.</param>
+    /// <param name="highestPromise">The highest ballot number in any vote, whatever its version.</param>
+    /// <param name="ownVote">Our vote as read from disk.</param>
+    /// <param name="minimumVersion">
+    /// The version to exceed. It applies only while we are the owner: no other host may commit then, so versions can be skipped.
+    /// </param>
     public AcquireSteps ReadAll(LeaderRecord leader, ulong highestPromise, BallotBlock ownVote, ulong minimumVersion = 0)
     {
         var ownedByUs = leader.Timestamp != 0 && leader.OwnerId == Self.HostId && leader.OwnerGeneration == Self.Generation;
 
-        // R22. A release that got no further than our vote may already have let a rival vote on the next version. Skipping it, neither of
-        // us would take the other's votes for its own ballot, and each would commit itself. So skip only under a vote that still holds.
+        // R22: skip versions only while our vote is not released. Otherwise a rival may already be voting on the next version. The two
+        // ballots would ignore each other's votes, and each host would commit itself.
         var maySkip = ownedByUs && leader.LeaseVersion > Retracted && ownVote.LeaseVersion == leader.LeaseVersion && !ownVote.IsReleased;
         var next = leader.LeaseVersion + 1;
         var read = this with
@@ -71,11 +76,11 @@ public readonly record struct AcquireSteps
         return leader.Timestamp == 0 || ownedByUs || earlierLife ? read.StartBallot() : read with { Phase = AcquirePhase.JudgeOwner };
     }
 
-    /// <summary>The owner released, is dead, or lives a later life.</summary>
+    /// <summary>Starts a ballot because the owner has released the lease, is dead, has rejoined, or is being deposed.</summary>
     /// <param name="nowSeconds">Our clock; waiting may have taken minutes.</param>
     public AcquireSteps OwnerIsGone(ulong nowSeconds) => (this with { Self = Self with { Timestamp = nowSeconds } }).StartBallot();
 
-    /// <summary>While we looked at the owner the leader changed.</summary>
+    /// <summary>Starts over, because the leader record may have changed during a wait.</summary>
     public AcquireSteps LeaderChanged() => this with { Phase = AcquirePhase.ReadAll };
 
     public AcquireSteps ReadLeader(LeaderRecord now)
@@ -90,7 +95,7 @@ public readonly record struct AcquireSteps
             return this with { Phase = AcquirePhase.ReadAll };
         }
 
-        // Somebody learned the decision of our ballot and committed it for us, or committed another owner.
+        // Another host has committed this version, with either us or a rival as the owner.
         return this with { Leader = now, Phase = AcquirePhase.Ended, End = IsSelf(now.OwnerId, now.OwnerGeneration) ? AcquireEnd.Ours : AcquireEnd.OwnedByOther };
     }
 
@@ -104,10 +109,12 @@ public readonly record struct AcquireSteps
 
     public AcquireSteps SawUnreadable() => Advance(Round.SawUnreadable());
 
-    /// <summary>A read or write failed: what is out stays out. Try again with the next number, when a ballot is left.</summary>
+    /// <summary>
+    /// Handles an I/O failure by retrying with a higher ballot number, if a ballot is left. An earlier proposal stays in effect.
+    /// </summary>
     public AcquireSteps Failed() => Retry(AcquireEnd.Outvoted) with
     {
-        // A failed write may have landed: then the proposal is out although nobody told us.
+        // A write that failed may still have landed, and the proposal with it.
         ProposalIsOut = ProposalIsOut || (Phase == AcquirePhase.Ballot && Round.Phase == BallotPhase.WriteAccept),
     };
 
@@ -136,7 +143,7 @@ public readonly record struct AcquireSteps
     public static ulong FirstNumber(ulong highestPromise, ulong hostId, ulong maxHosts) =>
         highestPromise == 0 ? hostId : highestPromise - highestPromise % maxHosts + maxHosts + hostId;
 
-    /// <summary>An ended attempt without what led to it: equal for all attempts that ended alike.</summary>
+    /// <summary>The state of a finished attempt without its history, so that attempts with the same result compare equal.</summary>
     internal AcquireSteps Remains => new() { Self = Self, Phase = Phase, End = End, ProposalIsOut = ProposalIsOut, OwnVote = OwnVote };
 
     private bool IsSelf(ulong hostId, ulong generation) => hostId == Self.HostId && generation == Self.Generation;

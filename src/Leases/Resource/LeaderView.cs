@@ -2,12 +2,14 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>A cheap look at a resource: who owns it, in which version.</summary>
-/// <param name="Error">Not <see cref="RecordError.None"/>: nothing else here may be believed.</param>
-/// <param name="IoError">The storage failed; null otherwise.</param>
+/// <summary>A resource's owner and lease version, as read without a ballot.</summary>
+/// <param name="Error">Unless this is <see cref="RecordError.None"/>, the other fields are meaningless.</param>
+/// <param name="IoError">The I/O error, or null.</param>
 /// <param name="OwnerId">Last owner, 0 when there never was one.</param>
 /// <param name="IsFree">Released by leader or by vote; an owner that is merely dead still shows as owner.</param>
-/// <param name="Request">Somebody asks the owner to let go; null when nobody does, or the lease has reached the version that was asked for.</param>
+/// <param name="Request">
+/// A pending request that the owner release the lease. Null if there is none, or the lease has reached the requested version.
+/// </param>
 public sealed record LeaderView(
     RecordError Error, string? IoError, int OwnerId, ulong Generation, ulong LeaseVersion, bool IsFree, RequestRecord? Request)
 {

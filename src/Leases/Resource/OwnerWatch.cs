@@ -3,14 +3,16 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>Does one life (host id, generation) that holds a resource still last? Steps without I/O.</summary>
+/// <summary>Decides, without I/O, whether the holder of a resource (a host id and generation) is still alive.</summary>
 /// <remarks>
-/// It lasts as long as its host id's sector keeps changing under that generation. Whatever cannot be known means "alive".
-/// Source: sanlock 3.8.5, paxos_lease.c and host_id.c.
+/// The holder is alive while its host id's sector keeps changing in that generation. In case of doubt it counts as alive. Source: sanlock
+/// 3.8.5, paxos_lease.c and host_id.c.
 /// </remarks>
 internal sealed class OwnerWatch
 {
-    /// <summary>What a look showed instead of a timestamp when the sector did not name the life we watch: no living one has 0.</summary>
+    /// <summary>
+    /// Replaces the timestamp while the sector does not name the watched generation. A live holder's timestamp is never 0.
+    /// </summary>
     private const ulong NotThere = 0;
 
     private readonly int hostId;
@@ -20,7 +22,7 @@ internal sealed class OwnerWatch
     private ulong? seen;
     private TimeSpan unchangedSince;
 
-    /// <param name="sighting">What the host table knows about the host id; null when nothing.</param>
+    /// <param name="sighting">The host table's entry for the host id, if any.</param>
     public OwnerWatch(int hostId, ulong generation, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, HostSighting? sighting)
     {
         (this.hostId, this.generation, this.timing, this.watchdogTimeoutOf) = (hostId, generation, timing, watchdogTimeoutOf);
@@ -32,22 +34,22 @@ internal sealed class OwnerWatch
         }
     }
 
-    /// <summary>It was seen to renew since we began to look.</summary>
+    /// <summary>Whether a renewal has been observed.</summary>
     public bool SeenAlive { get; private set; }
 
-    /// <summary>How long at most until it is provably dead.</summary>
+    /// <summary>The time until the holder is proven dead, unless it renews.</summary>
     public TimeSpan Remaining { get; private set; }
 
-    /// <summary>It has not renewed for longer than it may write: it is failing, not alive.</summary>
+    /// <summary>The holder has not renewed for 8 T, so its deadline has passed.</summary>
     public bool IsOverdue { get; private set; }
 
-    /// <param name="sector">The host id's sector, believed.</param>
-    /// <param name="askedAt">Before the read was issued.</param>
-    /// <param name="answeredAt">After it returned.</param>
-    /// <returns>True when that life is over.</returns>
+    /// <param name="sector">The host id's record, already validated.</param>
+    /// <param name="askedAt">The time before the read was issued.</param>
+    /// <param name="answeredAt">The time after the read completed.</param>
+    /// <returns>True if the generation was released or superseded, or is proven dead.</returns>
     public bool IsGone(LeaderRecord sector, TimeSpan askedAt, TimeSpan answeredAt)
     {
-        // A life ends at once by being given back, and a later one begins only after it is dead or gave up.
+        // No wait is needed after a release, or once a later generation exists: that starts only after this one is dead or abandoned.
         var isSuperseded = sector.OwnerGeneration > generation;
         var isReleased = sector.OwnerGeneration == generation && sector.Timestamp == 0;
         if (sector.OwnerId == (ulong)hostId && (isSuperseded || isReleased))
@@ -55,8 +57,8 @@ internal sealed class OwnerWatch
             return true;
         }
 
-        // A sector that was never used, or is in an earlier life, belongs to a lockspace made anew beside a resource that was kept. Its
-        // owner loses the host id at its next renewal, but until its deadline it may not know: it has the time that a silent one has.
+        // An unused sector or an earlier generation means that the lockspace was reformatted but the resource was not. The owner loses its
+        // host id at its next renewal, but may write until its deadline, so it gets the same timeout as a silent host.
         var now = IsThisLife(sector) ? sector.Timestamp : NotThere;
         if (seen != now)
         {
@@ -67,7 +69,7 @@ internal sealed class OwnerWatch
         var ioTimeout = sector.IoTimeoutSeconds == 0 ? timing.IoTimeout : TimeSpan.FromSeconds(sector.IoTimeoutSeconds);
         var dead = timing.DeadAfter(ioTimeout, watchdogTimeoutOf(hostId, generation));
 
-        // Counted to when the read was asked for, not to now: if we slept since, the owner may have renewed meanwhile.
+        // Count up to when the read was issued: if this host has been paused since, the owner may have renewed meanwhile.
         var unchanged = askedAt - unchangedSince;
         IsOverdue = unchanged > LeaseTiming.ExpiryOf(ioTimeout);
         Remaining = dead - unchanged + TimeSpan.FromMilliseconds(1);

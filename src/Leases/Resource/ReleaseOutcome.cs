@@ -1,13 +1,13 @@
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>How giving a resource back ended.</summary>
+/// <summary>The result of releasing a resource.</summary>
 public abstract record ReleaseOutcome
 {
     private ReleaseOutcome()
     {
     }
 
-    /// <summary>For people: messages have it inside.</summary>
+    /// <summary>A description for use inside messages.</summary>
     public sealed override string ToString() => this switch
     {
         Released => "it is free",
@@ -19,12 +19,14 @@ public abstract record ReleaseOutcome
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
 
-    /// <param name="ByVoteOnly">A rival had written us in, so only our vote says released; that is enough for every reader.</param>
+    /// <param name="ByVoteOnly">
+    /// Another host wrote the leader record, so the release is recorded only in our vote. Readers check that, too.
+    /// </param>
     public sealed record Released(bool ByVoteOnly) : ReleaseOutcome;
 
     public sealed record NotHeld : ReleaseOutcome;
 
-    /// <summary>R8: a write issued under the lease has not returned; nothing was given back.</summary>
+    /// <summary>R8: an earlier write to the lease's sectors is still in flight, so nothing was released.</summary>
     public sealed record WriteOutstanding(string Text) : ReleaseOutcome;
 
     /// <summary>Our deadline passed: nothing may be written any more, the lease is left to expire.</summary>

@@ -4,7 +4,7 @@ namespace OvirtSpm.Leases.Resource;
 
 public sealed partial class ResourceLease
 {
-    /// <summary>How an attempt ends: with a grant that holds, or with nothing of ours left behind.</summary>
+    /// <summary>Concludes an attempt: validates the grant, or retracts our proposal.</summary>
     private sealed partial class Attempt
     {
         private async ValueTask<AcquireOutcome?> EndedAsync()
@@ -32,7 +32,7 @@ public sealed partial class ResourceLease
 
         private async ValueTask<AcquireOutcome?> GrantAsync()
         {
-            // R1: the deadline is read after the last leader read or write; what came back too late grants nothing.
+            // R1: check the deadline after the last read or write of the leader record. I/O that completed too late grants nothing.
             if (!Alive())
             {
                 return Lost();
@@ -42,7 +42,7 @@ public sealed partial class ResourceLease
             var (sharing, failure) = sharers.Count == 0 ? (null, null) : await JudgeSharersAsync();
             if (sharing is not null || failure is not null)
             {
-                // Never granted, so it goes back as something that is being given back.
+                // Mark it as being released from the start, so that HeldVersion never reports this grant.
                 Volatile.Write(ref lease.held, mine with { IsGivenBack = true });
                 if (await lease.ReleaseInsideAsync() is not ReleaseOutcome.Released)
                 {
@@ -66,13 +66,14 @@ public sealed partial class ResourceLease
                 return new AcquireOutcome.Acquired(mine.Leader.LeaseVersion);
             }
 
-            // R22: owned, but in a version that was used before, or that we took back once. Only an owner may skip versions, so take it once more as its owner.
+            // R22: we own the lease, but in a version that was used before or that we once retracted. Only an owner may skip versions, so
+            // acquire it again as the owner.
             Begin();
             mayOwn = true;
             return null;
         }
 
-        /// <summary>An I/O failed or took too long.</summary>
+        /// <summary>Handles a failed or timed-out I/O. Returns null to retry.</summary>
         private async ValueTask<AcquireOutcome?> FailedAsync(string failure)
         {
             if (!Alive())
@@ -87,7 +88,7 @@ public sealed partial class ResourceLease
                 return mayOwn ? Unknown(failure) : new AcquireOutcome.IoFailed($"acquiring '{lease.resource}': {failure}");
             }
 
-            // Our proposal is on the disk: rivals may make us owner without telling us. Only the leader or another ballot has the answer.
+            // Our proposal may be on disk, and rivals may commit it. Only the leader record or another ballot can settle the outcome.
             if (judging || after.Phase == AcquirePhase.Ended)
             {
                 return Unknown(failure);
@@ -105,11 +106,13 @@ public sealed partial class ResourceLease
             }
             catch (OperationCanceledException)
             {
-                // The loop looks at the token where nothing of ours is half done.
+                // RunAsync checks the token between ballots, where it is safe to stop.
             }
         }
 
-        /// <summary>Takes a proposal back that a rival might still commit: its vote then says "released", so that nobody waits for a ghost.</summary>
+        /// <summary>
+        /// Marks our vote as released if a rival could still commit its proposal, so that no host waits for an unwitting owner.
+        /// </summary>
         private async ValueTask<string?> RetractAsync()
         {
             if (!steps.ProposalIsOut)

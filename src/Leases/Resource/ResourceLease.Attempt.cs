@@ -6,7 +6,9 @@ namespace OvirtSpm.Leases.Resource;
 
 public sealed partial class ResourceLease
 {
-    /// <summary>One call of Acquire: does what <see cref="AcquireSteps"/> and <see cref="OwnerWatch"/> ask for.</summary>
+    /// <summary>
+    /// One call of <see cref="AcquireAsync"/>. It performs the I/O for <see cref="AcquireSteps"/> and <see cref="OwnerWatch"/>.
+    /// </summary>
     private sealed partial class Attempt(ResourceLease lease, AcquireOptions options, CancellationToken stop)
     {
         private static readonly TimeSpan Poll = TimeSpan.FromSeconds(1);
@@ -16,10 +18,10 @@ public sealed partial class ResourceLease
         private OwnerWatch? watch;
         private int pauses;
 
-        /// <summary>Why the vote that ended the latest ballot is not believed.</summary>
+        /// <summary>The error in the vote that aborted the last ballot.</summary>
         private RecordError badVote;
 
-        /// <summary>The leader named this life of ours when it was read last: an attempt that fails then leaves an owner behind.</summary>
+        /// <summary>The leader record last named our generation, so a failed attempt may leave this host as the owner.</summary>
         private bool mayOwn;
 
         public async ValueTask<AcquireOutcome> RunAsync()
@@ -33,7 +35,7 @@ public sealed partial class ResourceLease
             Begin();
             while (true)
             {
-                // Read before every write below: a host that slept here must not go on with a ballot of its former life.
+                // Checked before every write below: a host that was paused here must not continue a ballot after losing its host id.
                 if (!Alive())
                 {
                     return Lost();
@@ -69,7 +71,7 @@ public sealed partial class ResourceLease
             steps = AcquireSteps.Begin(new OwnerValue((ulong)keeper.HostId, generation, lease.NowSeconds), Math.Max(1, options.MaxBallots), lease.retracted);
         }
 
-        // The deadline first: read the other way round, a join in between would lend its deadline to our former life.
+        // Check the deadline first. In the other order, a rejoin in between would pair the new deadline with the old generation.
         private bool Alive() => generation != 0 && keeper.Deadline.Holds() && keeper.Generation == generation;
 
         private async ValueTask<AcquireOutcome?> ReadAllAsync()
@@ -79,7 +81,7 @@ public sealed partial class ResourceLease
             var area = ArrayPool<byte>.Shared.Rent(bytes);
             if (await lease.io.ReadAsync(lease.offset, area.AsMemory(0, bytes), keeper.Timing.IoTimeout) is { } failure)
             {
-                // Not given back: after a time-out the memory is the device's.
+                // The buffer is not returned to the pool: after a timeout the device may still write to it.
                 return await FailedAsync(failure);
             }
 
@@ -116,7 +118,7 @@ public sealed partial class ResourceLease
                 error = BallotBlock.TryParse(sector, out var vote);
                 if (error != RecordError.None)
                 {
-                    // R29: before the first ballot, too.
+                    // R29: a corrupt vote aborts the attempt even before the first ballot.
                     return await RefusedAfterRetractAsync(error, at);
                 }
 
@@ -144,8 +146,8 @@ public sealed partial class ResourceLease
 
             if (error != RecordError.None || record is null)
             {
-                // Whatever cannot be known means "alive". Another host id in this sector, too: nobody ever writes it there, so a write
-                // went astray, and the owner it covered may live.
+                // An invalid sector counts as alive. That includes another host id's record: it is a misdirected write, and the owner whose
+                // record it overwrote may be alive.
                 return await OwnedAsync(new AcquireOutcome.Refused(error, lease.geometry.HostIdOffset(owner),
                     $"'{lease.resource}' is owned by host id {owner}, whose sector in the lockspace is damaged: {error.Explain()}"));
             }
@@ -180,7 +182,7 @@ public sealed partial class ResourceLease
 
         private async ValueTask<AcquireOutcome?> ReadLeaderAsync()
         {
-            // Rivals in step would go on outvoting each other: a random pause, longer each time, up to sanlock's one second.
+            // Rivals in lockstep would keep outvoting each other, so back off randomly, doubling the limit up to sanlock's one second.
             var longest = Math.Min(1000, 125 << Math.Min(pauses++, 3));
             await PauseAsync(TimeSpan.FromMilliseconds(lease.choice.Pick(longest, "pause before the next ballot, ms")));
             if (!Alive())
@@ -207,7 +209,7 @@ public sealed partial class ResourceLease
         {
             if (steps.Round.Phase is BallotPhase.WritePromise or BallotPhase.WriteAccept)
             {
-                // The vote that an earlier grant would be given back with is overwritten here: from now on this attempt alone has the answer.
+                // This overwrites the vote that an earlier grant needs for its release, so from here on only this attempt's result counts.
                 Volatile.Write(ref lease.held, null);
                 if (await lease.WriteVoteAsync(steps.Round.VoteToWrite) is { } writeFailure)
                 {
@@ -225,7 +227,7 @@ public sealed partial class ResourceLease
                 return await FailedAsync(failure);
             }
 
-            // Of the latest scan only: a host that gave its share back meanwhile is in nobody's way.
+            // Only the latest scan counts, because a host may have released its shared hold since the previous one.
             sharers.Clear();
             var scanning = steps.Round.Phase;
             while (steps.Phase == AcquirePhase.Ballot && steps.Round.Phase == scanning)
@@ -234,7 +236,7 @@ public sealed partial class ResourceLease
                 var sector = area.AsSpan((int)lease.geometry.VoteOffset(host), lease.geometry.SectorSize);
                 badVote = BallotBlock.TryParse(sector, host, lease.geometry.MaxHosts, out var vote);
 
-                // R29: one that landed in the wrong place covers another, which may have been decisive. Of older versions nothing is.
+                // R29: a misplaced vote may have overwritten a decisive one. Those of older versions are ignored, and Saw checks our own.
                 if (badVote == RecordError.Misplaced && (host == keeper.HostId || vote.LeaseVersion < steps.Round.Version))
                 {
                     badVote = RecordError.None;

@@ -15,7 +15,7 @@ public enum DeposedOwner
     Gone,
 }
 
-/// <summary>R37: grants that may be taken from a living owner (<see cref="AcquireOptions.Depose"/>).</summary>
+/// <summary>R37: grants that may be taken from a live owner (<see cref="AcquireOptions.Depose"/>).</summary>
 public sealed partial class ResourceLease
 {
     private (int Host, ulong Generation, OwnerWatch Watch)? deposed;

@@ -4,11 +4,11 @@ namespace OvirtSpm.Leases.Resource;
 
 public sealed partial class ResourceLease
 {
-    /// <summary>Gives the resource back, so that the next owner need not wait.</summary>
+    /// <summary>Releases the resource, so that the next owner need not wait.</summary>
     /// <remarks>
-    /// R8: the caller's own writes under the lease must have returned before. Leader first, vote second. With the vote marked first a rival
-    /// that wrote us in once more makes the resource free, somebody takes it, and our leader write, if it is slow, lands on that grant.
-    /// This way our leader write is back before anybody may take it; and if a rival writes us in after that, the mark says released.
+    /// R8: the caller's writes under the lease must have completed. The leader record is written before the vote. In the other order, a
+    /// rival that commits our grant again would make the resource free, and our slow leader write could land on the next owner's grant. If
+    /// a rival commits our grant again after our leader write, the released vote keeps the resource free.
     /// </remarks>
     /// <exception cref="InvalidOperationException">Another call on this lease is running.</exception>
     public async ValueTask<ReleaseOutcome> ReleaseAsync()
@@ -35,7 +35,7 @@ public sealed partial class ResourceLease
             return Lost();
         }
 
-        // From now on it is not ours, however far this try gets: for rivals it may be free.
+        // Give up the grant first: even if this attempt fails halfway, rivals may consider the lease free.
         Volatile.Write(ref held, ours with { IsGivenBack = true });
         var (error, leader, readFailure) = await ReadLeaderAsync();
         if (readFailure is not null)
@@ -63,14 +63,14 @@ public sealed partial class ResourceLease
 
         if (ours.IsGivenBack && isSuperseded && !NamesUs(leader!, ours))
         {
-            // An earlier try got as far as the leader, and somebody has taken it since.
+            // An earlier attempt freed the leader record, and another host has acquired the lease since.
             Volatile.Write(ref held, null);
             return new ReleaseOutcome.Released(ByVoteOnly: false);
         }
 
         if (error != RecordError.None && StillUs(ours) && await WriteReleasedAsync(ours.Vote) is { } markFailure)
         {
-            // Nobody can take it under such a leader; whoever repairs it must not find an owner in our vote.
+            // The vote is released even if the leader record is invalid, so that a later repair does not find an owner in it.
             return IoFailed(markFailure);
         }
 
@@ -93,10 +93,10 @@ public sealed partial class ResourceLease
             return Lost();
         }
 
-        // A rival wrote us in and may be about to do so again; our marked vote is what counts then.
+        // If a rival committed our grant, it may write that leader record again, so only our released vote is reliable.
         var byVoteOnly = !stale && leader.WriteId != (ulong)keeper.HostId;
 
-        // A lower version can only be a stalled write of an older grant; ours is the truth, and it goes back with it.
+        // A lower version can only be a late write of an older grant, so write our own record back, marked free.
         var mustFreeLeader = !byVoteOnly && (stale || leader.Timestamp != 0);
         var flags = leader.Flags & ~LeaderFlags.ShortHold;
         if (mustFreeLeader && await WriteLeaderAsync(Written(ours.Leader) with { Timestamp = 0, Flags = flags }) is { } leaderFailure)
@@ -118,8 +118,10 @@ public sealed partial class ResourceLease
         return new ReleaseOutcome.Released(byVoteOnly);
     }
 
-    /// <summary>Our vote still says that we hold it: then a leader in a lower version is an old one, and not that of a resource made anew.</summary>
-    /// <returns>Null when it cannot be read.</returns>
+    /// <summary>
+    /// Whether our vote is unchanged on disk. If so, a leader record with a lower version is a late write, not a reformatted resource.
+    /// </summary>
+    /// <returns>Null if the vote cannot be read.</returns>
     private async ValueTask<bool?> OwnVoteStandsAsync(Holding ours)
     {
         var sector = new byte[geometry.SectorSize];
@@ -127,10 +129,12 @@ public sealed partial class ResourceLease
         return failure is not null ? null : BallotBlock.TryParse(sector, out var vote) == RecordError.None && vote == ours.Vote;
     }
 
-    /// <summary>Reads the leader again. R27: a lower version of ours under a valid deadline is put right.</summary>
+    /// <summary>
+    /// Rereads the leader record. R27: if it has a lower version than our grant and the deadline holds, ours is restored.
+    /// </summary>
     /// <remarks>
-    /// Whoever decided or gave back an earlier grant, of us or of another host, and then stalled may write that leader over the present one.
-    /// The votes still say who owns it, but others see it as free, or wait for the wrong owner, and count versions from the wrong number.
+    /// A host that stalled while committing or releasing an earlier grant may write that record over the current one. The votes still
+    /// identify the owner, but other hosts would see the lease as free or wait for the wrong owner, and vote on the wrong version.
     /// </remarks>
     /// <exception cref="InvalidOperationException">Another call on this lease is running.</exception>
     public async ValueTask<ConfirmOutcome> ConfirmAsync()
@@ -180,7 +184,9 @@ public sealed partial class ResourceLease
         return StillUs(ours) ? ConfirmOutcome.Restored : ConfirmOutcome.NotOurs;
     }
 
-    /// <summary>R25: reads the leader and the host id's own sector again, both at once. Only while nobody takes or releases the lease.</summary>
+    /// <summary>
+    /// R25: rereads the leader record and our host id's sector in parallel. Must not overlap an acquire or release on this instance.
+    /// </summary>
     public async ValueTask<ConfirmOutcome> ConfirmWithHostIdAsync()
     {
         var reading = keeper.ConfirmAsync();

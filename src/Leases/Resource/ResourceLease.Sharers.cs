@@ -4,17 +4,17 @@ namespace OvirtSpm.Leases.Resource;
 
 public sealed partial class ResourceLease
 {
-    /// <summary>Hosts that hold the resource shared: nobody is written as owner, a mark beside each one's vote says so.</summary>
+    /// <summary>Handles shared holders, which are recorded in a mode block beside their votes instead of in the leader record.</summary>
     /// <remarks>
-    /// A sharer takes the resource for a moment, marks itself, and gives it back (sanlock's SHORT_HOLD). So whoever becomes owner sees in
-    /// its ballot every mark that was set before, and a mark set later is set by a later owner.
+    /// A sharer acquires the resource briefly, writes its mode block, and releases it (sanlock's SHORT_HOLD). A new owner's ballot
+    /// therefore sees every existing shared hold, and none can be added while it is the owner.
     /// </remarks>
     private sealed partial class Attempt
     {
         private readonly SortedDictionary<int, ulong> sharers = [];
         private readonly Dictionary<(int HostId, ulong Generation), OwnerWatch> sharerWatches = [];
 
-        /// <summary>By generation, and whether anybody of them was seen to renew.</summary>
+        /// <summary>The sharers not proven gone, whether any of them counts as renewing, and the time until all are proven dead.</summary>
         private sealed record Sharing(IReadOnlyList<int> HostIds, bool SeenAlive, TimeSpan Remaining);
 
         private void NoteSharer(int host, ReadOnlySpan<byte> sector)
@@ -25,7 +25,7 @@ public sealed partial class ResourceLease
             }
         }
 
-        /// <summary>No ballot while somebody shares it: each would cost a version and shut sharers out for a moment, for nothing.</summary>
+        /// <summary>Avoids a ballot while the resource is shared: it would waste a version and briefly lock out other sharers.</summary>
         private async ValueTask<AcquireOutcome?> AwaitSharersAsync()
         {
             if (sharers.Count == 0)
@@ -39,7 +39,7 @@ public sealed partial class ResourceLease
                 : null;
         }
 
-        /// <summary>Answers, or waits and looks again.</summary>
+        /// <summary>Reports the sharers or, if the options allow waiting, pauses and starts over.</summary>
         private async ValueTask<AcquireOutcome?> SharedAsync(Sharing sharing)
         {
             var mayWait = options.WaitForLiveOwner || (options.WaitForDeadOwner && !sharing.SeenAlive);
@@ -53,12 +53,12 @@ public sealed partial class ResourceLease
             return null;
         }
 
-        /// <summary>R19: a sharer counts as alive unless its host id was given back, is in a later life, or is provably dead.</summary>
+        /// <summary>R19: a sharer counts as alive unless its host id was released, has a later generation, or is proven dead.</summary>
         /// <remarks>
-        /// Each one's sector is read now. The table of hosts may be 2 T + 0.5 s old, and for high host ids eight times that: it can show
-        /// a host id as free that somebody has joined meanwhile and shares the resource under.
+        /// Each sharer's sector is read afresh. The host table may be 2 T + 0.5 s old, or eight times that for high host ids, and could
+        /// show a newly joined sharer's host id as free.
         /// </remarks>
-        /// <returns>Null when all are gone.</returns>
+        /// <returns>The remaining sharers (null if all are gone), or an I/O error.</returns>
         private async ValueTask<(Sharing? Sharing, string? Failure)> JudgeSharersAsync()
         {
             List<int> live = [];
@@ -77,7 +77,7 @@ public sealed partial class ResourceLease
                     return (null, failure);
                 }
 
-                // Whatever cannot be known means "alive".
+                // A host with an invalid sector counts as alive.
                 if (error is not RecordError.None || record is null)
                 {
                     live.Add(host);

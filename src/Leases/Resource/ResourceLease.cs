@@ -2,11 +2,11 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>One named lease (Disk Paxos), held exclusively under a host id. Its version is the pool's epoch.</summary>
+/// <summary>A Disk Paxos lease, held exclusively under a host id. The version of the SPM lease is the pool's epoch.</summary>
 /// <remarks>
-/// It is not renewed: it lives as long as (host id, generation). <see cref="HeldVersion"/> is no permission to write,
-/// <see cref="MayWrite"/> is. <see cref="AcquireAsync"/>, <see cref="ReleaseAsync"/> and <see cref="ConfirmAsync"/> run one at
-/// a time; <see cref="PeekAsync"/> may run beside them.
+/// The lease is not renewed; it lasts as long as the host id's generation. Only <see cref="MayWrite"/>, not <see cref="HeldVersion"/>,
+/// permits a write. <see cref="AcquireAsync"/>, <see cref="ReleaseAsync"/> and <see cref="ConfirmAsync"/> must not overlap;
+/// <see cref="PeekAsync"/> may run concurrently with them.
 /// </remarks>
 public sealed partial class ResourceLease
 {
@@ -24,12 +24,12 @@ public sealed partial class ResourceLease
     private ulong retracted;
     private int busy;
 
-    /// <summary>What the last look was read into; null while a look is under way. There is one every second.</summary>
+    /// <summary>A buffer that <see cref="PeekAsync"/> reuses, because it runs every second. Null while in use.</summary>
     private byte[]? peeked;
 
-    /// <param name="area">Where the resource lies; may be another range than the lockspace's.</param>
-    /// <param name="offsetBytes">Of the resource in it; a multiple of the geometry's area size.</param>
-    /// <exception cref="ArgumentException">A name or the place does not fit, or the lockspace is not the keeper's.</exception>
+    /// <param name="area">The area that contains the resource, which may differ from the lockspace's.</param>
+    /// <param name="offsetBytes">The resource's offset in the area; a multiple of <see cref="LeaseGeometry.AlignBytes"/>.</param>
+    /// <exception cref="ArgumentException">A name or the offset is invalid, or the lockspace is not the keeper's.</exception>
     public ResourceLease(
         ILeaseArea area, long offsetBytes, LeaseGeometry geometry, string lockspace, string resource, LeaseKeeper keeper,
         TimeProvider bootClock, IChoice choice)
@@ -45,19 +45,23 @@ public sealed partial class ResourceLease
         (clock, io) = (new LeaseClock(bootClock), new LeaseIo(area, bootClock, keeper.Outstanding));
     }
 
-    /// <summary>The version in which we own it; 0 when we do not. Lost together with the host id.</summary>
+    /// <summary>The lease version granted to our current generation, or 0. This does not check the deadline.</summary>
     public ulong HeldVersion =>
         Volatile.Read(ref held) is { IsGivenBack: false } now && now.Generation == keeper.Generation ? now.Leader.LeaseVersion : 0;
 
-    /// <summary>The fence: may a write be issued now under the grant of <paramref name="leaseVersion"/>? Any thread, before every write.</summary>
+    /// <summary>
+    /// Whether a write may be issued under the grant of <paramref name="leaseVersion"/>. Thread-safe; call it before every write.
+    /// </summary>
     /// <param name="margin">How much of the deadline must be left.</param>
     public bool MayWrite(ulong leaseVersion, TimeSpan margin = default) =>
 
-        // The deadline first: read the other way round, a join in between would lend its deadline to our former life.
+        // Check the deadline first. In the other order, a rejoin in between would pair the new deadline with the old generation.
         keeper.Deadline.Holds(margin) && leaseVersion != 0 && HeldVersion == leaseVersion;
 
-    /// <summary>Takes the resource.</summary>
-    /// <exception cref="OperationCanceledException">Stopped before we could have become owner, or after the proposal was taken back.</exception>
+    /// <summary>Acquires the resource exclusively.</summary>
+    /// <exception cref="OperationCanceledException">
+    /// Canceled before this host could have become the owner, or after its proposal was retracted.
+    /// </exception>
     /// <exception cref="InvalidOperationException">Another call on this lease is running.</exception>
     public async ValueTask<AcquireOutcome> AcquireAsync(AcquireOptions options, CancellationToken stop)
     {
@@ -65,7 +69,7 @@ public sealed partial class ResourceLease
         return await new Attempt(this, options, stop).RunAsync();
     }
 
-    /// <summary>A cheap look: one read of two sectors, one more when the leader was written by somebody else than its owner.</summary>
+    /// <summary>Reads the owner with one two-sector read, plus the owner's vote if another host wrote the leader record.</summary>
     public async ValueTask<LeaderView> PeekAsync()
     {
         var head = Interlocked.Exchange(ref peeked, null) ?? new byte[2 * geometry.SectorSize];
@@ -81,7 +85,7 @@ public sealed partial class ResourceLease
             return new LeaderView(error, IoError: null, OwnerId: 0, Generation: 0, LeaseVersion: 0, IsFree: false, Request: null);
         }
 
-        // Nobody clears a request: it is answered as soon as the lease has reached the version it wants.
+        // Requests are never cleared; one is satisfied once the lease reaches the requested version.
         var asked = RequestRecord.TryParse(head.AsSpan(geometry.SectorSize), out var request) == RecordError.None
             && request.Mode != 0 && request.LeaseVersion > leader!.LeaseVersion;
         peeked = head;
@@ -94,7 +98,9 @@ public sealed partial class ResourceLease
         return new LeaderView(RecordError.None, failure, (int)leader.OwnerId, leader.OwnerGeneration, leader.LeaseVersion, free, asked ? request : null);
     }
 
-    /// <summary>Free without the leader saying so: a rival wrote the owner in, so the owner may only mark its own vote (fact 7).</summary>
+    /// <summary>
+    /// Checks the owner's vote for a release. An owner whose grant was committed by a rival marks only its vote, not the leader record.
+    /// </summary>
     private async ValueTask<(bool Released, string? Failure)> IsReleasedByVoteAsync(LeaderRecord leader)
     {
         if (leader.OwnerId == 0 || leader.WriteId == leader.OwnerId)
@@ -120,10 +126,10 @@ public sealed partial class ResourceLease
 
     private const string StillOut = "an earlier write by this host to the same sector is still in flight and could overwrite this one";
 
-    /// <returns>Null when it is durable. After a failure it may or may not have landed.</returns>
+    /// <returns>Null once the vote is durable. After an error it may or may not have landed.</returns>
     private async ValueTask<string?> WriteVoteAsync(BallotBlock vote)
     {
-        // We stopped waiting for it when the deadline of then was over; a renewal has moved that deadline since.
+        // The wait for that write timed out at the old deadline, which a renewal has since extended.
         if (lastVote is { HasReturned: false })
         {
             return StillOut;
@@ -135,7 +141,7 @@ public sealed partial class ResourceLease
         return await ReturnedAsync(lastVote);
     }
 
-    /// <summary>Marks our vote: whatever makes us owner of this version, others may take it as given back.</summary>
+    /// <summary>Marks our vote as released, so that other hosts treat this version as free even if a rival commits it for us.</summary>
     private async ValueTask<string?> WriteReleasedAsync(BallotBlock vote)
     {
         retracted = Math.Max(retracted, vote.LeaseVersion);
@@ -155,10 +161,12 @@ public sealed partial class ResourceLease
         return await ReturnedAsync(lastLeader);
     }
 
-    /// <summary>Waits for a write as long as our lease lasts: writing the same sector again beside one that is out could be undone by it.</summary>
+    /// <summary>Waits until the deadline, because a write still in flight could undo the next write to the same sector.</summary>
     private async ValueTask<string?> ReturnedAsync(PendingWrite write) => await write.WithinAsync(keeper.Deadline.Margin);
 
-    /// <summary>A write of an earlier call to the same sectors must be back before anything is decided on them.</summary>
+    /// <summary>
+    /// Waits up to T for each write of an earlier call: the sectors cannot be trusted until then. Returns an error if one remains.
+    /// </summary>
     private async ValueTask<string?> EarlierWritesAsync()
     {
         foreach (var write in new[] { lastVote, lastLeader })
@@ -183,10 +191,10 @@ public sealed partial class ResourceLease
         public void Dispose() => Volatile.Write(ref lease.busy, 0);
     }
 
-    /// <param name="Leader">As it stands on disk by our knowledge.</param>
-    /// <param name="Vote">Our vote as it stands on disk.</param>
-    /// <param name="Generation">Of the host id under which it is held.</param>
-    /// <param name="IsGivenBack">Giving it back has begun and may have got half-way: for rivals it may be free, so for us it is not ours.</param>
+    /// <param name="Leader">The leader record as last read or written.</param>
+    /// <param name="Vote">Our vote as last written.</param>
+    /// <param name="Generation">The host id generation under which the lease is held.</param>
+    /// <param name="IsGivenBack">A release has started. Rivals may already consider the lease free, so it must not be used.</param>
     private sealed record Holding(
         LeaderRecord Leader, BallotBlock Vote, ulong Generation, bool IsGivenBack = false, bool MayBeDeposed = false);
 }

@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Leases.Resource;
 
-/// <summary>A resource's leader record, checked against what it must be.</summary>
+/// <summary>Parses and validates a resource's leader record.</summary>
 internal static class ResourceSector
 {
     public static RecordError Check(
