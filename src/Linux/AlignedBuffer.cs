@@ -3,12 +3,11 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Page-aligned memory outside the garbage collector's heap, as direct I/O wants it.</summary>
+/// <summary>Page-aligned native memory for direct I/O.</summary>
 /// <remarks>
-/// Counted: the renter holds one reference, every I/O that works on the memory another. Disposing gives back the renter's;
-/// the memory returns to its pool when the last I/O has returned, so that a caller who gave up waiting for a stuck
-/// device cannot have a later owner's bytes written, or a later owner's memory read into. There is no finalizer: a span does not
-/// keep its owner alive, so memory that nobody disposed is better leaked than pulled away under an I/O.
+/// The buffer is reference-counted: the renter holds one reference until it disposes of the buffer, and each I/O holds another. An
+/// abandoned I/O on a stuck device thus never touches a later renter's data. There is no finalizer: a span does not keep its owner alive,
+/// and leaking the memory is safer than freeing it during an I/O.
 /// </remarks>
 public sealed unsafe class AlignedBuffer : MemoryManager<byte>
 {
@@ -33,12 +32,12 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
 
     public int Capacity { get; }
 
-    /// <summary>For the kernel, while a reference is held.</summary>
+    /// <summary>The address to pass to the kernel. Valid only while a reference is held.</summary>
     internal long Address => (long)start;
 
     public override Memory<byte> Memory => CreateMemory(0, Capacity);
 
-    /// <summary>Of <paramref name="length"/> bytes: a pool hands out the next larger size.</summary>
+    /// <summary>Returns an exact range, since the pool rounds the capacity up.</summary>
     public Memory<byte> Slice(int offset, int length) => CreateMemory(offset, length);
 
     public override Span<byte> GetSpan() => new(start, Capacity);
@@ -69,7 +68,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         }
     }
 
-    /// <summary>Only for whoever has just made it, or taken it from a pool: nobody else has it then.</summary>
+    /// <summary>Gives the renter its reference. Only for a buffer that was just allocated or taken from the pool.</summary>
     internal AlignedBuffer Rented()
     {
         Volatile.Write(ref references, 1);
@@ -85,7 +84,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         }
     }
 
-    /// <returns>The references before. None stay none: the memory is the pool's again.</returns>
+    /// <returns>The previous reference count. A count of zero stays zero, because the memory has been pooled or freed.</returns>
     int Count(int change)
     {
         while (true)
@@ -98,7 +97,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         }
     }
 
-    /// <summary>In a huge page a MiB is one piece for the kernel and the device, not 256.</summary>
+    /// <summary>Uses huge pages from 1 MiB up, so that the kernel and the device handle one segment per MiB instead of 256.</summary>
     static byte* Allocate(int capacity)
     {
         if (capacity < HugePageBytes / 2)
@@ -108,7 +107,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
 
         var lengthBytes = (nuint)Math.Max(capacity, HugePageBytes);
         var memory = NativeMemory.AlignedAlloc(lengthBytes, HugePageBytes);
-        // Advice: a kernel that does not take it gives small pages.
+        // Only a hint: if it fails, the kernel uses small pages.
         _ = Libc.madvise(memory, lengthBytes, Libc.MADV_HUGEPAGE);
         return (byte*)memory;
     }

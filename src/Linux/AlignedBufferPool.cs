@@ -4,7 +4,7 @@ using System.Numerics;
 namespace OvirtSpm.Linux;
 
 /// <summary>Reuses <see cref="AlignedBuffer"/>s in sizes of powers of two, and keeps at most a given number of bytes idle.</summary>
-/// <remarks>Reused memory holds old bytes: fill what you write to a disk.</remarks>
+/// <remarks>Reused buffers are not cleared, so the caller must fill every byte that it writes to a disk.</remarks>
 public sealed class AlignedBufferPool(long idleBytesMax = 64L << 20) : MemoryPool<byte>
 {
     const int SmallestShift = 12;
@@ -51,7 +51,7 @@ public sealed class AlignedBufferPool(long idleBytesMax = 64L << 20) : MemoryPoo
         return new AlignedBuffer(1 << shift, this).Rented();
     }
 
-    /// <returns>False if enough is idle already.</returns>
+    /// <returns>False if the pool is full; the caller must then free the buffer.</returns>
     internal bool TakeBack(AlignedBuffer buffer)
     {
         lock (guard)

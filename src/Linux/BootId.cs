@@ -1,11 +1,11 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>Which boot of the machine this is: changes with every boot, the same in every container of it.</summary>
+/// <summary>The kernel's boot id, which changes with every boot and is the same in all of a machine's containers.</summary>
 public static class BootId
 {
     public const string Path = "/proc/sys/kernel/random/boot_id";
 
-    /// <exception cref="IOException">The kernel does not tell.</exception>
+    /// <exception cref="IOException">The boot id cannot be read.</exception>
     public static Guid Read() => Read(Path);
 
     internal static Guid Read(string path)

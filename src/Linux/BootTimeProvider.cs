@@ -1,10 +1,9 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>Time that goes on while the machine is suspended.</summary>
+/// <summary>A clock that keeps counting while the machine is suspended.</summary>
 /// <remarks>
-/// Timestamps are nanoseconds of CLOCK_BOOTTIME. .NET's own come from CLOCK_MONOTONIC, which stops in suspend: a host that
-/// slept for an hour would believe that its lease still holds. Timers are the system's and may fire late after a suspend;
-/// a timer is never the fence, the timestamp is.
+/// Timestamps are nanoseconds of CLOCK_BOOTTIME. .NET uses CLOCK_MONOTONIC, which stops during suspend, so a host that slept for an hour
+/// would consider its lease valid. Timers are still .NET's and may fire late after a suspend; the fence must use the timestamp.
 /// </remarks>
 public sealed class BootTimeProvider : TimeProvider
 {
@@ -14,7 +13,7 @@ public sealed class BootTimeProvider : TimeProvider
 
     public override long GetTimestamp() => Read(Libc.CLOCK_BOOTTIME);
 
-    /// <summary>What other daemons count on: it stops in suspend. Never for a deadline.</summary>
+    /// <summary>CLOCK_MONOTONIC, for times passed to other daemons. It stops during suspend, so never use it for a deadline.</summary>
     public static TimeSpan Monotonic() => TimeSpan.FromTicks(Read(Libc.CLOCK_MONOTONIC) / 100);
 
     static unsafe long Read(int clock)

@@ -12,18 +12,21 @@ class ControlDevice : IControlDevice
     /// <summary>QEMU keeps up to 16 requests in flight per disk; more threads than this only queue in the device.</summary>
     const int DataThreads = 8;
 
-    /// <summary>The queue of an iSCSI LUN, and what a gigabit carries in 70 ms.</summary>
+    /// <summary>The queue depth of an iSCSI LUN, and the bytes that a gigabit link carries in 70 ms.</summary>
     internal const int RingRequestsMax = 32, RingBytesMax = 8 << 20;
 
     readonly DirectBlockDevice device;
     readonly DeviceLane leases;
 
-    /// <summary>A file of leases alone needs no threads for these.</summary>
+    /// <summary>Lazy, so that a file that contains only leases starts no threads for these lanes.</summary>
     readonly Lazy<DeviceLane> metadata, data;
 
     readonly Lock guard = new();
 
-    /// <summary>Opened again, so that a term ends, and its lease is given back, while I/O of this lane hangs. The host id waits for it (R8).</summary>
+    /// <summary>
+    /// A second open file for <see cref="Aside"/>, so that its hung I/O does not block releasing the SPM lease. Releasing the host id does
+    /// wait for it (R8).
+    /// </summary>
     DirectBlockDevice? again;
     DeviceLane? aside;
     bool closed;
@@ -36,7 +39,10 @@ class ControlDevice : IControlDevice
         data = new(() => OpenData(device));
     }
 
-    /// <summary>R7: a killed process does not stay for the writes of its rings. Only its lock does, and a new container with new device nodes would not see that.</summary>
+    /// <summary>
+    /// R7: a killed process exits without waiting for its io_uring writes. Only its lock remains, which a container with its own device
+    /// nodes would not see.
+    /// </summary>
     internal static bool HasHostsDeviceNodes => ShareMount.Of("/dev").FileSystem == "devtmpfs";
 
     public string Path => device.Path;
@@ -49,7 +55,7 @@ class ControlDevice : IControlDevice
 
     public IDataDevice Data => data.Value;
 
-    /// <exception cref="Refusal">Not a device, too small, no direct I/O, no permission: with the remedy.</exception>
+    /// <exception cref="Refusal">The path is not a device, is too small, lacks direct I/O or is not accessible.</exception>
     internal static DirectBlockDevice OpenDevice(string path, bool readOnly, int? sectorSize, long minimumBytes = 0)
     {
         try
@@ -96,7 +102,7 @@ class ControlDevice : IControlDevice
 
     DeviceLane OpenAside()
     {
-        // Not under the lock: a device that does not answer must not keep this one from being closed.
+        // Open outside the lock, so that an unresponsive device cannot block Dispose.
         var opened = device.OpenAgain();
         lock (guard)
         {

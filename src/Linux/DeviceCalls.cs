@@ -12,7 +12,7 @@ internal static unsafe class DeviceCalls
 
     static DeviceCalls() => zeros.GetSpan().Clear();
 
-    /// <returns>Null when done, else what went wrong; never throws, the thread of a lane must live.</returns>
+    /// <returns>Null on success, otherwise the error. Never throws, because the lane's thread must survive.</returns>
     public static Exception? Perform(int descriptor, string device, DeviceGeometry geometry, DeviceRequest request, ForcedWrites? forced = null)
     {
         var isBlockDevice = geometry.IsBlockDevice;
@@ -53,7 +53,7 @@ internal static unsafe class DeviceCalls
                 var isShort = count >= 0 && count < request.LengthBytes - done;
                 if (grows && isShort && request.OffsetBytes + done + count >= SizeOf(descriptor))
                 {
-                    // Its end, perhaps in the middle of a sector.
+                    // End of file, possibly in mid-sector: the rest reads as zeros.
                     request.Buffer!.GetSpan().Slice(request.BufferOffset + (int)(done + count), (int)(request.LengthBytes - done - count)).Clear();
                     return 0;
                 }
@@ -75,7 +75,7 @@ internal static unsafe class DeviceCalls
         return 0;
     }
 
-    /// <summary>A read that ends early for another reason must not be taken for the end.</summary>
+    /// <summary>The file size, or long.MaxValue if it is unknown, so that another short read is not mistaken for end of file.</summary>
     static long SizeOf(int descriptor)
     {
         FileStatus status;
@@ -115,7 +115,7 @@ internal static unsafe class DeviceCalls
                 case Errno.EINTR:
                     break;
                 case Errno.EOPNOTSUPP when durable && !flushAfter:
-                    // No durable writes on this kernel: write, then flush. Slower, the same promise.
+                    // This kernel lacks RWF_DSYNC. Writing and then flushing is slower, but equally durable.
                     flushAfter = true;
                     break;
                 case var errno:
@@ -139,7 +139,7 @@ internal static unsafe class DeviceCalls
         return 0;
     }
 
-    /// <summary>By the kernel where it can, else by writing zeros: what was reported as zeroed must read as zeros.</summary>
+    /// <summary>Offloads zeroing to the kernel, or else writes zeros: the range must read as zeros afterwards.</summary>
     static int Zero(int descriptor, DeviceRequest request, bool isBlockDevice, bool mayPunch)
     {
         var errno = isBlockDevice
@@ -169,7 +169,7 @@ internal static unsafe class DeviceCalls
         return 0;
     }
 
-    /// <summary>Advice: storage that cannot take it is no error.</summary>
+    /// <summary>A discard is only a hint, so lack of support is not an error.</summary>
     static int Discard(int descriptor, DeviceRequest request, bool isBlockDevice)
     {
         var errno = isBlockDevice

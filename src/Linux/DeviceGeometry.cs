@@ -1,25 +1,25 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>What a device said about itself when it was opened.</summary>
+/// <summary>The size and capabilities of an open device or file.</summary>
 /// <param name="SizeBytes">A whole number of sectors: an incomplete one at the end of a file is not used.</param>
 internal sealed record DeviceGeometry(bool IsBlockDevice, int SectorSize, long SizeBytes, bool ZeroIsFast)
 {
-    /// <summary><c>MAJOR:MINOR</c>, of the description that is open: the path may lead elsewhere by now. Null for a file.</summary>
+    /// <summary><c>MAJOR:MINOR</c> of the open device, even if its path has since changed. Null for a file.</summary>
     public string? Number { get; init; }
 
-    /// <summary>A file that ends before <see cref="SizeBytes"/>: behind its end it reads as zeros, and a write makes it longer.</summary>
+    /// <summary>The file may be shorter than <see cref="SizeBytes"/>. Reads beyond its end return zeros, and writes extend it.</summary>
     public bool Grows { get; init; }
 
-    /// <summary>It has a cache, and can write past it (FUA).</summary>
+    /// <summary>The device has a write cache and supports forced unit access (FUA).</summary>
     public bool ForcesWrites { get; init; }
 
-    /// <summary>R13: no data call is longer than this.</summary>
+    /// <summary>R13: the most that one step of a copy, wipe or discard may cover.</summary>
     public const long LongestStepBytes = 32L << 20;
 
-    /// <summary>The most one discard should be; 0 where the device takes none.</summary>
+    /// <summary>The largest discard to issue; 0 if the device does not support discards.</summary>
     public long DiscardStepBytes { get; init; } = LongestStepBytes;
 
-    /// <summary>Refuses what is not whole sectors inside the device.</summary>
+    /// <summary>Rejects a range that is not sector-aligned or not within the device.</summary>
     /// <remarks>What the kernel refuses depends on file system, driver and version: some of them write misaligned data and report success.</remarks>
     public void Check(string device, string verb, long offsetBytes, long lengthBytes)
     {

@@ -5,12 +5,12 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>A queue to the device with threads of its own.</summary>
+/// <summary>An I/O queue to a device, served by dedicated threads.</summary>
 /// <remarks>
-/// A thread that waits in the kernel for a path that is gone cannot be interrupted. It is one of this lane's few: the other
-/// lanes, the thread pool and every timer go on. The queue is as long as its callers make it; they bound it.
-/// Memory from <see cref="AlignedBufferPool"/> is used as it is (do not change it before the call returned, or before disposing
-/// it); other memory is copied first, so the caller may do with it what it likes once it stops waiting.
+/// A thread that waits in the kernel for a failed path cannot be interrupted, but it blocks only this lane, not the other lanes, the thread
+/// pool or timers. The queue is unbounded, so callers must limit it. Page-aligned memory from <see cref="AlignedBufferPool"/> is used in
+/// place: it may be disposed of, but not modified, while the I/O is in flight. Other memory goes through a bounce buffer, so the caller may
+/// reuse it once it stops waiting.
 /// </remarks>
 public sealed class DeviceLane : IDataDevice, IDisposable
 {
@@ -27,7 +27,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     int outstandingWrites;
     long writingTicks;
 
-    /// <summary>Its threads, and its requests in rings.</summary>
+    /// <summary>The number of live threads plus requests in io_urings. The device handle is released at zero.</summary>
     int running;
     bool closed;
 
@@ -40,7 +40,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         this.inline = inline;
         running = threads;
         finishAndLeave = FinishAndLeave;
-        // R7: the description, and the lock on it, stay until this lane has done its last I/O, whoever closes the device meanwhile.
+        // R7: keep the open file description, and its lock, until this lane's last I/O completes, even if the device is disposed of.
         var held = false;
         handle.DangerousAddRef(ref held);
         for (var i = 0; i < threads; i++)
@@ -66,15 +66,17 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     /// <summary>Writes accepted by this lane that have not returned from the kernel.</summary>
     public int OutstandingWrites => Volatile.Read(ref outstandingWrites);
 
-    /// <summary>With it, a thread that has a <see cref="Ring"/> reads, writes and flushes by that, and not by this lane's threads.</summary>
+    /// <summary>If set, a thread that has a <see cref="Ring"/> submits reads, writes and flushes through it, within these limits.</summary>
     internal DevicePlaces? RingPlaces { get; set; }
 
-    /// <summary>Closed, and everything it was given has returned.</summary>
+    /// <summary>The lane is closed and all its I/O has completed.</summary>
     internal bool IsOver => Volatile.Read(ref running) == 0;
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => ReadAsync(offsetBytes, buffer, CancellationToken.None);
 
-    /// <param name="giveUp">Ends the waiting, not the I/O; <paramref name="buffer"/> is not touched afterwards unless it is an <see cref="AlignedBuffer"/>.</param>
+    /// <param name="giveUp">
+    /// Cancels the wait, not the I/O. <paramref name="buffer"/> is not touched afterwards unless it is an <see cref="AlignedBuffer"/>.
+    /// </param>
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken giveUp)
     {
         if (!TryGetAligned(buffer, out var own, out var start))
@@ -93,7 +95,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         using var bounce = AlignedBufferPool.Shared.RentAligned(buffer.Length);
         bounce.Retain();
         await Queue(DeviceVerb.Read, offsetBytes, buffer.Length, bounce, 0).WaitAsync(giveUp);
-        // Here and not on the lane's thread: whoever stopped waiting may use its memory for something else by now.
+        // Copy only after a successful wait: a caller that stopped waiting may already have reused its buffer.
         bounce.GetSpan()[..buffer.Length].CopyTo(buffer.Span);
     }
 
@@ -101,7 +103,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     public ValueTask WriteDurableAsync(long offsetBytes, ReadOnlyMemory<byte> data) => WriteAsync(DeviceVerb.WriteDurable, offsetBytes, data);
 
-    /// <summary>How long the lane's threads were in the kernel for anything but reads, since this was last asked.</summary>
+    /// <summary>Returns and resets the time that the lane's threads have spent in I/O other than reads.</summary>
     public TimeSpan TakeWritingTime() => Stopwatch.GetElapsedTime(0, Interlocked.Exchange(ref writingTicks, 0));
 
     public ValueTask FlushAsync() => new(Queue(DeviceVerb.Flush, 0, 0));
@@ -120,7 +122,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         return new(Queue(DeviceVerb.Discard, offsetBytes, lengthBytes));
     }
 
-    /// <summary>Completes at the first moment when nothing this lane was given writes any more.</summary>
+    /// <summary>Completes as soon as this lane has no write queued or in flight.</summary>
     public Task WhenWritesReturnedAsync()
     {
         lock (guard)
@@ -136,7 +138,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         }
     }
 
-    /// <summary>Accepts nothing more; what was accepted is done, then the threads end.</summary>
+    /// <summary>Rejects new requests. The threads exit after completing those already queued.</summary>
     public void Dispose()
     {
         lock (guard)
@@ -162,7 +164,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
             return new(Queue(verb, offsetBytes, data.Length, own, start));
         }
 
-        // The copy is the request's own: a caller that timed out may reuse its memory while the kernel still writes.
+        // The request owns a copy, because a caller that timed out may reuse its memory while the write is in flight.
         var bounce = AlignedBufferPool.Shared.RentAligned(data.Length);
         data.Span.CopyTo(bounce.GetSpan());
         return new(Queue(verb, offsetBytes, data.Length, bounce, 0));
@@ -194,7 +196,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
                 throw new ObjectDisposedException(nameof(DeviceLane), $"The lane '{name}' of {Name} is closed.");
             }
 
-            // R8: counted from here on, whoever takes it to the kernel and however long it waits for its turn.
+            // R8: the write counts as in flight from here on, even while it is queued, and whether a thread or a ring submits it.
             outstandingWrites += request.Changes ? 1 : 0;
             if (ring is null)
             {
@@ -273,7 +275,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
             }
         }
 
-        // Counted before it is told, so that whoever was told sees it gone.
+        // Complete only after decrementing, so that the caller never sees its own finished write as outstanding.
         request.Complete(failure);
         foreach (var drain in drained)
         {

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Opens a LUN, or says why that path is none.</summary>
+/// <summary>Opens a LUN, or explains why a path cannot be used as one.</summary>
 internal static unsafe class DeviceOpening
 {
     public static DirectBlockDevice Open(string path, bool readOnly, int? sectorSize, long minimumBytes)
@@ -18,7 +18,7 @@ internal static unsafe class DeviceOpening
             throw new DeviceRefusedException(DeviceProblem.SectorSize, $"A sector size of {sectorSize} bytes is not supported; use 512 or 4096.");
         }
 
-        // Through one path its failure is the LUN's, and the multipath device on top has a cache of its own to write back.
+        // Using a single path loses the LUN when that path fails, and the multipath device has a separate cache to write back.
         if (!readOnly && new DeviceStack().MultipathOver(path) is { } multipath)
         {
             throw new DeviceRefusedException(DeviceProblem.PathOfMultipath,
@@ -50,7 +50,7 @@ internal static unsafe class DeviceOpening
     public static DeviceHandle OpenHandle(string path, bool readOnly)
     {
         var flags = (readOnly ? Libc.O_RDONLY : Libc.O_RDWR) | Libc.O_CLOEXEC;
-        // What it is, before it is opened for I/O: opening a pipe would hang, and some character devices act on being opened.
+        // Check the file type first: opening a FIFO would hang, and opening some character devices has side effects.
         IsBlockDevice(path);
         while (true)
         {
@@ -79,12 +79,12 @@ internal static unsafe class DeviceOpening
         }
     }
 
-    /// <returns>False: a regular file, or nothing at all.</returns>
-    /// <exception cref="DeviceRefusedException">Something else.</exception>
+    /// <returns>False for a regular file, or a path that cannot be examined.</returns>
+    /// <exception cref="DeviceRefusedException">The path is neither a block device nor a regular file.</exception>
     public static bool IsBlockDevice(string path)
     {
         FileStatus status;
-        // An error here is met again, and told, by open.
+        // The subsequent open fails in the same way, and reports the error.
         if (Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) != 0)
         {
             return false;
@@ -93,15 +93,15 @@ internal static unsafe class DeviceOpening
         return (status.Mode & Libc.S_IFMT) == Libc.S_IFBLK;
     }
 
-    /// <summary>Before something new is written there: not while it is mounted, used for swap, or below another device.</summary>
-    /// <exception cref="Refusal">It is in use.</exception>
+    /// <summary>Checks, before a device is overwritten, that it is not mounted, used for swap, or held by another device.</summary>
+    /// <exception cref="Refusal">The device is in use.</exception>
     public static void RefuseUsed(string path)
     {
         if (!IsBlockDevice(path))
         {
             return;
         }
-        // The kernel opens a device for one alone, or says that it has a user.
+        // On a block device, O_EXCL fails with EBUSY if the device is already claimed.
         var descriptor = Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC | Libc.O_EXCL, 0);
         var isUsed = descriptor < 0 && Marshal.GetLastPInvokeError() == Errno.EBUSY;
         if (descriptor >= 0)
@@ -115,14 +115,14 @@ internal static unsafe class DeviceOpening
         }
     }
 
-    /// <summary>A regular file: not a device, a pipe or a directory, nor nothing at all. Links are followed.</summary>
+    /// <summary>Whether the path is a regular file. Symbolic links are followed.</summary>
     public static bool IsFile(string path)
     {
         FileStatus status;
         return Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) == 0 && (status.Mode & Libc.S_IFMT) == Libc.S_IFREG;
     }
 
-    /// <summary>The same for every path that leads to the same device or file.</summary>
+    /// <summary>Returns a key that is equal for all paths to the same device or file.</summary>
     public static string IdentityOf(string path)
     {
         FileStatus status;
@@ -156,7 +156,7 @@ internal static unsafe class DeviceOpening
         if ((status.Mode & Libc.S_IFMT) == Libc.S_IFREG)
         {
             var fileSector = sectorSize ?? 512;
-            // Punching a hole is quick and reads as zeros on every file system that has it; the others say so when asked.
+            // Punching a hole zeroes quickly. On a file system without that, DeviceCalls falls back to writing zeros.
             return new DeviceGeometry(false, fileSector, (long)status.Size / fileSector * fileSector, ZeroIsFast: true);
         }
 
@@ -183,11 +183,13 @@ internal static unsafe class DeviceOpening
         };
     }
 
-    /// <summary>Does the storage zero ranges by itself (WRITE SAME, Write Zeroes), or would the kernel send the zeros?</summary>
-    /// <remarks>Slow is the answer that costs only time.</remarks>
+    /// <summary>Whether the storage offloads zeroing (WRITE SAME, Write Zeroes), so that the kernel need not send the zeros.</summary>
+    /// <remarks>False if unknown, which only costs time.</remarks>
     static bool HasWriteZeroes(FileStatus status) => QueueLimit(status, "write_zeroes_max_bytes") is > 0;
 
-    /// <summary>Whole units of what the device gives back, as many as it takes at once; what is not known is tried, and refused by the kernel.</summary>
+    /// <summary>
+    /// The largest discard within the device's limit and R13's, rounded down to the granularity. An unknown limit is ignored.
+    /// </summary>
     static long DiscardStep(FileStatus status)
     {
         var most = Math.Min(QueueLimit(status, "discard_max_bytes") ?? DeviceGeometry.LongestStepBytes, DeviceGeometry.LongestStepBytes);
@@ -197,7 +199,7 @@ internal static unsafe class DeviceOpening
 
     static long? QueueLimit(FileStatus status, string name)
     {
-        // A partition has no queue of its own: its disk's is beside it.
+        // A partition has no queue directory; it uses that of its parent disk.
         foreach (var place in (ReadOnlySpan<string>)["queue", "../queue"])
         {
             try
@@ -206,13 +208,15 @@ internal static unsafe class DeviceOpening
             }
             catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
             {
-                // The next place.
+                // Try the next directory.
             }
         }
         return null;
     }
 
-    /// <summary>One read with the smallest alignment we will use: a file on 4096-byte sectors opens well and then refuses 512.</summary>
+    /// <summary>
+    /// Tests a read at the smallest alignment in use: a file on 4096-byte sectors opens normally, but rejects 512-byte I/O.
+    /// </summary>
     static void ProbeDirectRead(DeviceHandle handle, string path, DeviceGeometry geometry)
     {
         var sector = geometry.SectorSize;

@@ -13,7 +13,7 @@ public enum DeviceProblem
     Failed,
 }
 
-/// <summary>A path was not opened; the message says what is wrong with it and what to do.</summary>
+/// <summary>A path cannot be opened as a LUN. The message gives the cause and the remedy.</summary>
 public sealed class DeviceRefusedException(DeviceProblem problem, string message) : IOException(message)
 {
     public DeviceProblem Problem { get; } = problem;

@@ -11,11 +11,11 @@ internal enum DeviceVerb
     Discard,
 }
 
-/// <summary>One I/O on its way to the kernel. Owns a reference to its memory until the kernel has returned it.</summary>
-/// <param name="inline">Whoever waits goes on, on the lane's thread, as <see cref="DirectBlockDevice.OpenLane"/> says.</param>
+/// <summary>One I/O request. It holds a reference to its buffer until the I/O completes.</summary>
+/// <param name="inline">Run continuations on the completing thread; see <see cref="DirectBlockDevice.OpenLane"/>.</param>
 internal sealed class DeviceRequest(DeviceVerb verb, long offsetBytes, long lengthBytes, AlignedBuffer? buffer, int bufferOffset, bool inline)
 {
-    // Otherwise on the pool: a caller that computes would hold up the lane.
+    // By default, continuations run on the thread pool so that they cannot hold up the lane.
     readonly TaskCompletionSource done = new(inline ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
 
     public DeviceVerb Verb { get; } = verb;
@@ -26,7 +26,6 @@ internal sealed class DeviceRequest(DeviceVerb verb, long offsetBytes, long leng
 
     public AlignedBuffer? Buffer { get; } = buffer;
 
-    /// <summary>Where in the buffer the bytes are.</summary>
     public int BufferOffset { get; } = bufferOffset;
 
     public long Address => Buffer!.Address + BufferOffset;

@@ -1,16 +1,18 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>What a device lies on, as the kernel tells it: the disk of a partition, what device-mapper and md are made of, the file behind a loop device.</summary>
-/// <param name="sysfs">Another tree in its place, for tests.</param>
+/// <summary>
+/// Finds the devices below a device in sysfs: a partition's disk, the members of device-mapper and md devices, and a loop device's file.
+/// </summary>
+/// <param name="sysfs">The root of sysfs; tests substitute another tree.</param>
 sealed class DeviceStack(string sysfs = "/sys")
 {
-    /// <summary>Deeper than anybody stacks; a guard, since the tree changes while it is read.</summary>
+    /// <summary>A generous limit on the layers visited, since the tree can change while it is read.</summary>
     const int Deepest = 32;
 
-    /// <summary>Why the one must not be used beside the other; null when it may.</summary>
+    /// <summary>Returns why two devices cannot be in the same domain, or null if they can.</summary>
     /// <remarks>
-    /// A device that lies on another one of the same domain is made of its extents: what is written there is written over volumes, and a volume
-    /// that came to lie there would lie on itself. The same disk under another name is no such thing; its label tells.
+    /// A device stacked on another device of the domain shares its extents, so writes to it would overwrite volumes. The same disk under a
+    /// second name is not reported here; it is recognized by its label.
     /// </remarks>
     public string? Overlap(string path, string other)
     {
@@ -21,12 +23,12 @@ sealed class DeviceStack(string sysfs = "/sys")
         }
         return mine.Any(layer => layer.Identity == its[0].Identity) ? $"it is stacked on {other}, a device of this domain"
             : its.Any(layer => layer.Identity == mine[0].Identity) ? $"{other}, a device of this domain, is stacked on it"
-            // Partitions of one disk are apart; loop devices over one file are wherever each was told to be.
+            // Partitions of one disk are disjoint, but loop devices on one file may overlap.
             : mine.Any(layer => layer.IsFile && its.Contains(layer)) ? $"it is backed by the same file as {other}, a device of this domain"
             : null;
     }
 
-    /// <summary>The multipath device that a path belongs to; null when it is none of its paths.</summary>
+    /// <summary>Returns the multipath device that has this device as one of its paths, or null.</summary>
     public string? MultipathOver(string path)
     {
         try
@@ -44,7 +46,7 @@ sealed class DeviceStack(string sysfs = "/sys")
         }
     }
 
-    /// <summary>Itself first.</summary>
+    /// <summary>The device itself, followed by all layers below it.</summary>
     List<Layer> Below(string path)
     {
         var layers = new List<Layer>();
@@ -61,7 +63,7 @@ sealed class DeviceStack(string sysfs = "/sys")
         layers.Add(new Layer(found, found.Kind == "file"));
         if (found.Kind == "file")
         {
-            // What its file system lies on: numbers of no device (btrfs, overlay) lead nowhere.
+            // Add the device of its file system. Anonymous device numbers (btrfs, overlayfs) are skipped.
             AddDevice(layers, found.Number[..found.Number.LastIndexOf(':')]);
             return;
         }

@@ -2,12 +2,11 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>A LUN (block device or regular file), open for direct I/O past the page cache.</summary>
+/// <summary>A LUN (block device or regular file) that is open for direct I/O.</summary>
 /// <remarks>
-/// The page cache must not come between: another host's write would not be seen, and ours would land whenever the kernel likes.
-/// I/O goes through lanes (<see cref="OpenLane"/>): each has threads of its own, so that a stuck device costs no thread of the
-/// pool and a queue of guest data does not delay a lease. All lanes share this one open file description, which carries the
-/// locks of <see cref="TryLockRange"/> (R7) and is closed when the last I/O through it has returned.
+/// The page cache would hide other hosts' writes and delay ours arbitrarily. I/O goes through lanes (<see cref="OpenLane"/>) with dedicated
+/// threads, so that a stuck device does not block the thread pool and queued guest data does not delay a lease. All lanes share one open
+/// file description, which holds the locks of <see cref="TryLockRange"/> (R7) and is closed only after its last I/O completes.
 /// </remarks>
 public sealed class DirectBlockDevice : IDisposable
 {
@@ -33,7 +32,7 @@ public sealed class DirectBlockDevice : IDisposable
     /// <summary>512 or 4096.</summary>
     public int SectorSize => Geometry.SectorSize;
 
-    /// <summary>As it was when the device was opened or last measured; requests beyond are refused.</summary>
+    /// <summary>The size when the device was opened or last refreshed. Requests beyond it are rejected.</summary>
     public long SizeBytes => Geometry.SizeBytes;
 
     /// <summary>Writes (zeroing and discards included) of all lanes that were accepted and have not returned.</summary>
@@ -51,7 +50,7 @@ public sealed class DirectBlockDevice : IDisposable
 
     internal DeviceGeometry Geometry { get; private set; }
 
-    /// <summary>Follows a device that has grown.</summary>
+    /// <summary>Updates <see cref="SizeBytes"/> if the device has grown.</summary>
     /// <exception cref="IOException">The kernel did not report its size.</exception>
     public Task RefreshSizeAsync() => UseAsync(_ =>
     {
@@ -65,13 +64,15 @@ public sealed class DirectBlockDevice : IDisposable
         }
     });
 
-    /// <param name="sectorSize">For regular files: 512 (default) or 4096. A block device has its own, and a different one asked for is refused.</param>
-    /// <param name="minimumBytes">Smaller than this is refused.</param>
+    /// <param name="sectorSize">
+    /// For a regular file, 512 (the default) or 4096. For a block device it must match the device, if specified.
+    /// </param>
+    /// <param name="minimumBytes">A smaller device is rejected.</param>
     /// <exception cref="DeviceRefusedException"/>
     public static DirectBlockDevice Open(string path, bool readOnly = false, int? sectorSize = null, long minimumBytes = 0) =>
         DeviceOpening.Open(path, readOnly, sectorSize, minimumBytes);
 
-    /// <summary>The same device or file once more, with a description of its own: whatever its path leads to by now.</summary>
+    /// <summary>Opens a second file description for the same device or file, even if its path has changed.</summary>
     /// <exception cref="DeviceRefusedException"/>
     public DirectBlockDevice OpenAgain()
     {
@@ -88,9 +89,11 @@ public sealed class DirectBlockDevice : IDisposable
     }
 
     /// <param name="name">For messages and thread names: "leases", "metadata", "data".</param>
-    /// <param name="threads">How many I/Os of this lane the device sees at once.</param>
-    /// <param name="inline">Whoever waits for an I/O goes on, on the thread that did it. A chain of I/Os (a commit is about ten) then needs no
-    /// other thread to wake up in between; in return the callers must not compute for long, nor block.</param>
+    /// <param name="threads">The number of concurrent blocking I/Os.</param>
+    /// <param name="inline">
+    /// Run continuations on the thread that did the I/O. A chain of I/Os (about ten in a commit) then needs no thread pool wakeups, but the
+    /// callers must not block or compute for long.
+    /// </param>
     public DeviceLane OpenLane(string name, int threads = 2, bool inline = false)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(threads);
@@ -106,18 +109,18 @@ public sealed class DirectBlockDevice : IDisposable
 
     /// <summary>Takes an exclusive lock (F_OFD_SETLK) on a byte range, without waiting.</summary>
     /// <remarks>
-    /// R7: the lock belongs to the very open file description that writes, so the kernel keeps it, also after a SIGKILL, until the
-    /// last write through it has returned. It is seen by every process of this machine that opened the same device node or
-    /// file; another node of the same device (a container's private /dev), or the file below a loop device, does not see it.
+    /// R7: the lock belongs to the open file description that writes, so the kernel keeps it, even after SIGKILL, until the last write
+    /// completes. It is visible to all local processes that open the same device node or file, but not through another node of the same
+    /// device (a container's private /dev) or the file behind a loop device.
     /// </remarks>
     /// <returns>False if another open of the same path holds it. Held until <see cref="Dispose"/>.</returns>
     /// <exception cref="IOException">The file system has no such locks.</exception>
     public bool TryLockRange(long offsetBytes, long lengthBytes) => SetLock(Libc.F_WRLCK, offsetBytes, lengthBytes);
 
-    /// <summary>Gives a lock of ours back early.</summary>
+    /// <summary>Releases a lock before the device is closed.</summary>
     public void UnlockRange(long offsetBytes, long lengthBytes) => SetLock(Libc.F_UNLCK, offsetBytes, lengthBytes);
 
-    /// <summary>Completes when each lane has had a moment without a write on its way; under writes without a pause it does not.</summary>
+    /// <summary>Completes once each lane has had a moment with no write in flight. Continuous writes can delay this indefinitely.</summary>
     public Task WhenWritesReturnedAsync()
     {
         lock (guard)
@@ -126,7 +129,7 @@ public sealed class DirectBlockDevice : IDisposable
         }
     }
 
-    /// <summary>For a call that is none of a lane's, on a thread of its own.</summary>
+    /// <summary>Runs a blocking call with the file descriptor on a dedicated thread, outside any lane.</summary>
     internal Task<T> UseAsync<T>(Func<int, T> call)
     {
         var held = false;
@@ -144,7 +147,7 @@ public sealed class DirectBlockDevice : IDisposable
         }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    /// <summary>Accepts nothing more. I/O accepted before is still done; the locks fall when the last of it has returned.</summary>
+    /// <summary>Rejects new I/O. Queued I/O still runs, and the locks are released when the last of it completes.</summary>
     public void Dispose()
     {
         lock (guard)

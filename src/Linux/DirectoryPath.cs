@@ -4,7 +4,7 @@ namespace OvirtSpm.Linux;
 
 static class DirectoryPath
 {
-    /// <summary>As the kernel has it: whole, with no link on the way.</summary>
+    /// <summary>Returns the absolute path with all symbolic links resolved.</summary>
     /// <exception cref="Refusal">It cannot be opened.</exception>
     public static string Real(string directory)
     {

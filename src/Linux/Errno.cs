@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Error numbers of the kernel that are told apart here, and their texts.</summary>
+/// <summary>The errno values that this code handles, and their messages.</summary>
 internal static class Errno
 {
     public const int EPERM = 1;

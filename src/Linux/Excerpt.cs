@@ -1,6 +1,6 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>A piece of foreign text that is safe to show in a message.</summary>
+/// <summary>Truncates untrusted text and replaces its control characters, for use in a message.</summary>
 internal static class Excerpt
 {
     const int LengthMax = 40;

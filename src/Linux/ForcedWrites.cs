@@ -2,11 +2,11 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Durable writes that wait for their own bytes only (FUA), for one thread of a lane.</summary>
+/// <summary>Durable writes (FUA) that do not flush the rest of the device's cache. Each lane thread has its own instance.</summary>
 /// <remarks>
-/// After a blocking write with RWF_DSYNC to a block device, Linux flushes the device's whole cache, with all that guests have
-/// put there. After an asynchronous one it does not. This is the kernel's older interface, not io_uring: hosts do not forbid it, and a
-/// killed process stays until its write has returned, as with a blocking call. RingAbiTests compares the numbers with a C compiler's.
+/// After a blocking RWF_DSYNC write to a block device, Linux flushes the whole device cache, including guest data; after an asynchronous
+/// one it does not. This uses Linux AIO rather than io_uring: hosts do not disable it, and a killed process does not exit until its write
+/// completes. RingAbiTests checks the constants against the C headers.
 /// </remarks>
 sealed unsafe class ForcedWrites : IDisposable
 {
@@ -18,7 +18,9 @@ sealed unsafe class ForcedWrites : IDisposable
 
     nint context;
 
-    /// <returns>0 when it is durable, or the errno of the device. Null: nothing is under way, and it has to be written by a blocking call.</returns>
+    /// <returns>
+    /// 0 once the write is durable, or an errno. Null if the caller must use a blocking write instead; nothing is in flight then.
+    /// </returns>
     public int? Write(int descriptor, DeviceRequest request)
     {
         var made = context;
@@ -41,7 +43,7 @@ sealed unsafe class ForcedWrites : IDisposable
         {
             if (count < 0 && Marshal.GetLastPInvokeError() is var errno and not Errno.EINTR)
             {
-                // R8: this waits for the write.
+                // R8: io_destroy waits for the write to complete.
                 Dispose();
                 return errno;
             }

@@ -4,29 +4,29 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>A block device as a disk image: read past the page cache, because another host may have written it since.</summary>
+/// <summary>A block device as a disk image. It is read with direct I/O, because another host may have written to it.</summary>
 sealed class ImageDevice : IImageFile
 {
-    /// <summary>In the kernel's counters of a device: sectors written (Documentation/block/stat.rst).</summary>
+    /// <summary>The index of "sectors written" in a device's stat file (Documentation/block/stat.rst).</summary>
     const int SectorsWritten = 6;
 
     readonly VolumeImage image;
     readonly string? number, written;
 
-    /// <summary>The same device, opened once more: QEMU's locks are on a file that is not used for direct I/O.</summary>
+    /// <summary>A second, buffered descriptor for the device, which holds the QEMU image locks.</summary>
     readonly SafeFileHandle locks;
 
     ImageDevice(VolumeImage image, SafeFileHandle locks, string? number)
     {
         (this.image, this.locks, this.number) = (image, locks, number);
-        // What was written to it before may still be in the page cache; written back later it would look like a change.
+        // Flush dirty pages first, or their later writeback would look like a change.
         _ = Libc.fsync((int)locks.DangerousGetHandle());
         written = Written();
     }
 
     public long SizeBytes => image.SizeBytes;
 
-    /// <summary>By a program of this host; of another one nothing is known.</summary>
+    /// <summary>Detects only writes from this host.</summary>
     public bool HasChanged => Written() != written;
 
     public static ImageDevice Open(string path)

@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>A regular file as a disk image: read to its last byte, which need not end a sector.</summary>
+/// <summary>A regular file as a disk image. Its size need not be a multiple of the sector size.</summary>
 public sealed class ImageFile : IImageFile
 {
     readonly SafeFileHandle handle;
@@ -17,12 +17,12 @@ public sealed class ImageFile : IImageFile
     public long SizeBytes { get; }
 
     /// <exception cref="Refusal">Neither a file nor a block device.</exception>
-    /// <exception cref="IOException">It is not there, or may not be read.</exception>
+    /// <exception cref="IOException">The file does not exist or cannot be opened.</exception>
     public static IImageFile Open(string path)
     {
         try
         {
-            // What it is, before it is opened: opening a pipe would hang.
+            // Check the file type first: opening a FIFO would hang.
             if (!DeviceOpening.IsBlockDevice(path))
             {
                 return new ImageFile(path, OpenUnlocked(path));
@@ -64,7 +64,7 @@ public sealed class ImageFile : IImageFile
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Holes of a sparse file. A file system that knows none answers "data" for all of it.</summary>
+    /// <summary>Finds the data or hole at an offset. A file system without hole support reports everything as data.</summary>
     public (bool IsData, long EndBytes) RunAt(long offsetBytes)
     {
         var descriptor = (int)handle.DangerousGetHandle();
@@ -75,7 +75,7 @@ public sealed class ImageFile : IImageFile
         }
         if (data < 0)
         {
-            // Nothing but a hole up to the end, or a file system that cannot tell.
+            // ENXIO means a hole up to the end of the file. After any other error, assume data.
             var hole = Marshal.GetLastPInvokeError() == Errno.ENXIO;
             return (!hole, SizeBytes);
         }

@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>A shared lock on some bytes that every process inherits which is started while it is held, and their children after them.</summary>
+/// <summary>A shared byte-range lock that is inherited by every process started while it is held, and by their descendants.</summary>
 /// <remarks>
-/// The kernel gives it back when the last of them has ended, however they end. It is of an open file description of its own, for reading
-/// only: whoever inherits it cannot write the LUN through it. Whoever wants to know tries an exclusive lock on the same bytes.
+/// The kernel releases the lock when the last of them exits, so trying an exclusive lock shows whether any remain. It uses a separate
+/// read-only file description, through which the children cannot write to the LUN.
 /// </remarks>
 public sealed unsafe class InheritedLock : IDisposable
 {
@@ -14,7 +14,7 @@ public sealed unsafe class InheritedLock : IDisposable
     /// <exception cref="IOException">The file cannot be opened or locked.</exception>
     public InheritedLock(string path, long offsetBytes, long lengthBytes)
     {
-        // Without O_CLOEXEC, which is the point.
+        // No O_CLOEXEC, so that child processes inherit the descriptor.
         descriptor = Libc.open(path, Libc.O_RDONLY, 0);
         if (descriptor < 0)
         {
@@ -32,7 +32,7 @@ public sealed unsafe class InheritedLock : IDisposable
         }
     }
 
-    /// <summary>Gives up our own share; those who inherited it keep theirs.</summary>
+    /// <summary>Closes our descriptor. The lock remains while any child has its copy open.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref descriptor, -1) is >= 0 and var open)

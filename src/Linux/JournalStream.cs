@@ -1,11 +1,13 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>Does systemd's journal read what this process writes to stderr?</summary>
+/// <summary>Detects whether stderr is connected to the systemd journal.</summary>
 static class JournalStream
 {
     const int StandardError = 2;
 
-    /// <param name="variable">JOURNAL_STREAM, as systemd sets it: the device and inode of the stream. Children inherit it, also those whose stderr is a file.</param>
+    /// <param name="variable">
+    /// JOURNAL_STREAM: the device and inode of the journal's stream. It is inherited even if stderr is redirected.
+    /// </param>
     public static unsafe bool ReadsErrors(string? variable)
     {
         FileStatus status;
@@ -13,7 +15,7 @@ static class JournalStream
             && variable == $"{DeviceNumber(status.FileSystemMajor, status.FileSystemMinor)}:{status.Inode}";
     }
 
-    /// <remarks>As makedev(3) of glibc puts the two together.</remarks>
+    /// <remarks>The same encoding as glibc's makedev(3).</remarks>
     internal static ulong DeviceNumber(uint major, uint minor) =>
         (major & 0xfffUL) << 8 | (major & ~0xfffUL) << 32 | (minor & 0xffUL) | (minor & ~0xffUL) << 12;
 }

@@ -2,13 +2,13 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>A range of a LUN that holds leases, through a lane of their own. Every write is durable when it returns.</summary>
+/// <summary>A range of a LUN that holds leases. Every write is durable when it completes.</summary>
 public sealed class LeaseWindow : ILeaseArea
 {
     readonly DeviceLane lane;
     readonly long startBytes;
 
-    /// <param name="startBytes">Where on the device the range begins; whole sectors, like its length.</param>
+    /// <param name="startBytes">The offset of the range on the device. Both offset and size must be sector-aligned.</param>
     /// <exception cref="ArgumentOutOfRangeException">The range is not whole sectors, or not inside the device.</exception>
     public LeaseWindow(DeviceLane lane, long startBytes, long sizeBytes)
     {
@@ -34,7 +34,7 @@ public sealed class LeaseWindow : ILeaseArea
         return lane.WriteDurableAsync(startBytes + offsetBytes, data);
     }
 
-    // The device would accept it: what lies beyond is the next special volume.
+    // The device itself would accept such a request, and it would hit the neighboring volume.
     void RefuseOutside(long offsetBytes, int length)
     {
         if (offsetBytes < 0 || length <= 0 || offsetBytes > SizeBytes - length)

@@ -36,7 +36,7 @@ internal static unsafe partial class Libc
     public const nuint BLKZEROOUT = 0x127f;
     public const nuint BLKGETSIZE64 = 0x80081272;
 
-    /// <summary>Of command 0; the commands are numbered upwards from there.</summary>
+    /// <summary>The request code of device-mapper command 0; add the command number to it.</summary>
     public const nuint DM_IOCTL = 0xC138FD00;
 
     public const nuint WDIOC_GETSUPPORT = 0x80285700;
@@ -64,7 +64,7 @@ internal static unsafe partial class Libc
     public const uint RENAME_EXCHANGE = 2;
     public const int O_PATH = 0x200000;
 
-    /// <summary>Asks the server, whatever is remembered of it.</summary>
+    /// <summary>Fetches the attributes from the file server, bypassing the cache.</summary>
     public const int AT_STATX_FORCE_SYNC = 0x2000;
 
     public const uint STATX_BASIC_STATS = 0x7ff;
@@ -77,7 +77,7 @@ internal static unsafe partial class Libc
     public const int S_IFDIR = 0x4000;
     public const int S_IFLNK = 0xA000;
 
-    /// <summary>Gives the system what was freed; glibc only.</summary>
+    /// <summary>Returns freed heap memory to the system; glibc only.</summary>
     [LibraryImport("libc")]
     public static partial int malloc_trim(nuint pad);
 
@@ -135,7 +135,7 @@ internal static unsafe partial class Libc
     [LibraryImport("libc")]
     public static partial int madvise(void* at, nuint length, int advice);
 
-    /// <summary>Of asynchronous I/O, which no libc has functions for.</summary>
+    /// <summary>For Linux AIO and io_uring, which have no libc wrappers.</summary>
     [LibraryImport("libc", SetLastError = true)]
     public static partial nint syscall(nint number, nint first, nint second, nint third, nint fourth, nint fifth, nint sixth);
 

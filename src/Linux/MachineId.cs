@@ -1,7 +1,7 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>Which machine this is: survives reboots, differs between machines that were not cloned.</summary>
-/// <remarks>R30: part of the name under which a host holds its id, so that a cloned machine is noticed.</remarks>
+/// <summary>The machine id, which survives reboots and is unique unless the machine was cloned.</summary>
+/// <remarks>R30: it is part of the name under which a host id is held, so that two machines are not mistaken for one.</remarks>
 public static class MachineId
 {
     static readonly string[] SystemPaths = ["/etc/machine-id", "/var/lib/dbus/machine-id"];
@@ -10,7 +10,10 @@ public static class MachineId
     /// <exception cref="IOException">Neither the system nor the state directory has a usable id.</exception>
     public static Guid Read(string stateDirectory) => Read(SystemPaths, stateDirectory);
 
-    /// <summary>For whoever keeps no state: on a system without an id it is another machine each time, and nobody follows it without the long wait.</summary>
+    /// <summary>
+    /// For callers without a state directory. If the system has no id, each call returns a new one, so a host id that was left held can be
+    /// reacquired only after the full wait for a dead host.
+    /// </summary>
     public static Guid ReadOrRandom() => ReadOrRandom(SystemPaths);
 
     internal static Guid ReadOrRandom(IEnumerable<string> systemPaths) => systemPaths.Select(TryRead).FirstOrDefault(id => id is not null) ?? Guid.NewGuid();
@@ -31,8 +34,8 @@ public static class MachineId
             return kept;
         }
 
-        // A damaged id of ours is not replaced: another name on the LUN would make this machine a stranger to its own lease.
-        // Read again first: a node that starts beside this one may have made it just now.
+        // Never replace a corrupt id: under a new name, this machine would not recognize its own lease. Reread it first, because a
+        // concurrently starting node may just have created it.
         if (File.Exists(own) && new FileInfo(own).Length > 0)
         {
             return TryRead(own)
@@ -55,7 +58,7 @@ public static class MachineId
                 file.Flush(flushToDisk: true);
             }
 
-            // Two nodes that start together must agree: the first name wins, and both read it back. A link never replaces, a move may.
+            // Nodes that start together must agree, so the first id wins and both read it back. Unlike rename, link never replaces.
             var linked = Libc.link(draft, path) == 0;
             File.Delete(draft);
             if (!linked && !File.Exists(path))

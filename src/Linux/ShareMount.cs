@@ -2,36 +2,36 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>What a directory lies on, as the kernel has it mounted: whether the locks of one host there are seen by the others.</summary>
-/// <param name="Point">Where it is mounted.</param>
+/// <summary>The mount that contains a directory, and whether its file locks are visible to other hosts.</summary>
+/// <param name="Point">The mount point.</param>
 /// <param name="FileSystem">Its type, e.g. <c>nfs4</c>.</param>
 /// <param name="Source">A device, or <c>SERVER:/PATH</c>.</param>
 sealed partial record ShareMount(string Point, string FileSystem, string Source, IReadOnlyList<string> Options)
 {
-    /// <summary>Of one machine alone: no other host can come.</summary>
+    /// <summary>File systems that only one host can mount.</summary>
     static readonly HashSet<string> Local = ["ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "zfs", "bcachefs", "tmpfs", "overlay"];
 
-    /// <summary>Of the kernel's module, off by default.</summary>
+    /// <summary>A parameter of the nfs kernel module; off by default.</summary>
     const string LostLocks = "/sys/module/nfs/parameters/recover_lost_locks";
 
     bool IsNfs => FileSystem is "nfs" or "nfs4";
 
-    /// <summary>As oVirt calls the kind of a domain there.</summary>
-    /// <param name="oneHost">No other host will use the domain, whatever it lies on.</param>
+    /// <summary>oVirt's storage type for a domain on this mount.</summary>
+    /// <param name="oneHost">No other host will use the domain, regardless of the file system.</param>
     public string TypeFor(bool oneHost) => oneHost || Local.Contains(FileSystem) ? "LOCALFS" : IsNfs ? "NFS" : "POSIXFS";
 
-    /// <summary>As this host has it.</summary>
-    /// <exception cref="Refusal">It cannot be opened, or something should be mounted there, and is not.</exception>
+    /// <summary>Finds a directory's mount on this host.</summary>
+    /// <exception cref="Refusal">The directory cannot be opened, or its file system is not mounted.</exception>
     public static ShareMount Of(string directory)
     {
         var mount = Of(DirectoryPath.Real(directory), File.ReadLines("/proc/self/mountinfo"), File.Exists("/etc/fstab") ? File.ReadLines("/etc/fstab") : []);
         return mount.IsNfs && File.Exists(LostLocks) && File.ReadAllText(LostLocks).Trim() is not ("N" or "0") ? mount with { Options = [.. mount.Options, "recover_lost_locks"] } : mount;
     }
 
-    /// <param name="directory">Whole path, links resolved.</param>
+    /// <param name="directory">An absolute path with links resolved.</param>
     /// <param name="mountInfo">Lines of <c>/proc/self/mountinfo</c>.</param>
     /// <param name="fstab">Lines of <c>/etc/fstab</c>.</param>
-    /// <exception cref="Refusal">Something should be mounted there, and is not.</exception>
+    /// <exception cref="Refusal">The directory's file system is not mounted.</exception>
     public static ShareMount Of(string directory, IEnumerable<string> mountInfo, IEnumerable<string> fstab)
     {
         // A later mount hides an earlier one at the same place.
@@ -65,8 +65,8 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
         .Where(words => words.Length >= 3 && !words[0].StartsWith('#') && words[1].StartsWith('/') && words[1] != "/")
         .Select(words => Plain(words[1]).TrimEnd('/'));
 
-    /// <summary>A host whose locks nobody else sees could write beside another one.</summary>
-    /// <returns>Null when locks are for all hosts, or no other host can come.</returns>
+    /// <summary>Returns why this mount's locks cannot be trusted to keep two hosts from writing at once.</summary>
+    /// <returns>Null if they can, or if the file system is local.</returns>
     public string? WhyNotShared() =>
         Local.Contains(FileSystem) ? null
         : !IsNfs ? $"it is on {FileSystem}, whose locks are not known to exclude other hosts"
@@ -92,7 +92,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
             : new ShareMount(Plain(words[4]), words[dash + 1], Plain(words[dash + 2]), [.. words[5].Split(','), .. words[dash + 3].Split(',')]);
     }
 
-    /// <summary>Blanks and the like stand there as \040.</summary>
+    /// <summary>Decodes octal escapes, such as \040 for a space.</summary>
     static string Plain(string word) => Octal().Replace(word, code => $"{(char)Convert.ToInt32(code.Groups[1].Value, 8)}");
 
     [GeneratedRegex(@"\\([0-7]{3})")]

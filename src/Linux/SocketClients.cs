@@ -2,14 +2,16 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>The processes that have a volume's socket open, kept beside it for the node's next life.</summary>
-/// <remarks>An idle QEMU whose node was restarted connects again only with its next request. Until then it has the disk, and no connection.</remarks>
+/// <summary>Tracks the processes connected to a volume's socket, in a file beside it that survives a node restart.</summary>
+/// <remarks>
+/// After a node restart, an idle QEMU reconnects only with its next request. Until then it uses the disk without a connection.
+/// </remarks>
 sealed class SocketClients
 {
     readonly string path;
     readonly Lock guard = new();
 
-    /// <summary>Of a former life, and not seen since.</summary>
+    /// <summary>Clients of a previous node process that have not reconnected.</summary>
     readonly List<ProcessIdentity> absent = [];
 
     public SocketClients(string socketPath)
@@ -21,11 +23,11 @@ sealed class SocketClients
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            // They are known again as soon as they connect.
+            // The clients are recorded again when they reconnect.
         }
     }
 
-    /// <param name="connected">0 for one that cannot be seen from here.</param>
+    /// <param name="connected">The clients' pids; 0 for a process that is not visible from here.</param>
     public void Changed(IReadOnlyList<int> connected)
     {
         lock (guard)
@@ -44,12 +46,12 @@ sealed class SocketClients
             }
             catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
             {
-                // The volume is served all the same; only the next life of the node will not know them.
+                // Best effort: the volume is still served, but a restarted node will not know its idle clients.
             }
         }
     }
 
-    /// <returns>For people: the connected ones, and those that still run and have not come back.</returns>
+    /// <returns>Display names of the connected clients, and of those that are still running but have not reconnected.</returns>
     public IReadOnlyList<string> Describe(IReadOnlyList<int> connected)
     {
         lock (guard)

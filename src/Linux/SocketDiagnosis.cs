@@ -5,7 +5,9 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Asks the kernel for one TCP connection of this machine, as 'ss' does. That takes 0.03 ms, however many there are.</summary>
+/// <summary>
+/// Looks up one local TCP connection through sock_diag, as 'ss' does. This takes 0.03 ms regardless of the number of connections.
+/// </summary>
 static unsafe class SocketDiagnosis
 {
     const int AF_NETLINK = 16, SOCK_RAW = 3, SOCK_NONBLOCK = 0x800, SOCK_CLOEXEC = 0x80000, NETLINK_SOCK_DIAG = 4;
@@ -15,7 +17,7 @@ static unsafe class SocketDiagnosis
     /// <summary>A header of 16 bytes, and inet_diag_req_v2 or inet_diag_msg.</summary>
     const int RequestBytes = 72, ReplyBytes = 88;
 
-    /// <returns>Null when the client has no such connection open, or this kernel does not say.</returns>
+    /// <returns>The uid of the client's socket; null if there is no such connection or the kernel lacks sock_diag.</returns>
     public static uint? OwnerOf(IPEndPoint client, IPEndPoint server)
     {
         Span<byte> request = stackalloc byte[RequestBytes], reply = stackalloc byte[1024];
@@ -29,7 +31,7 @@ static unsafe class SocketDiagnosis
         {
             fixed (byte* asked = request, told = reply)
             {
-                // The kernel has answered when the request is written.
+                // The kernel queues its reply during the write, so a non-blocking read is enough.
                 return Libc.write(socket, asked, RequestBytes) == RequestBytes && Libc.read(socket, told, (nuint)reply.Length) >= ReplyBytes ? Read(reply) : null;
             }
         }
@@ -54,7 +56,7 @@ static unsafe class SocketDiagnosis
         request[64..].Fill(0xFF);
     }
 
-    /// <remarks>A closed connection has no inode, and the kernel gives it to root.</remarks>
+    /// <remarks>The inode must be checked: a closed socket has none, and is reported as owned by root.</remarks>
     static uint? Read(ReadOnlySpan<byte> reply) =>
         MemoryMarshal.Read<ushort>(reply[4..]) == SOCK_DIAG_BY_FAMILY && reply[17] == TCP_ESTABLISHED && MemoryMarshal.Read<uint>(reply[84..]) != 0
         ? MemoryMarshal.Read<uint>(reply[80..])

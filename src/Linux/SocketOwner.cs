@@ -10,7 +10,7 @@ static class SocketOwner
 {
     const int SOL_SOCKET = 1, SO_PEERCRED = 17;
 
-    /// <summary>Whoever connected to a Unix socket, as the kernel noted it then.</summary>
+    /// <summary>The peer's uid at the time that it connected.</summary>
     public static uint OfUnix(Socket connection)
     {
         // struct ucred: process, user, group.
@@ -19,20 +19,22 @@ static class SocketOwner
         return credentials[1];
     }
 
-    /// <summary>Whoever holds the other end of a TCP connection that stays on this machine.</summary>
+    /// <summary>The uid that owns the client's end of a local TCP connection.</summary>
     /// <param name="client">The other end.</param>
     /// <param name="server">This end.</param>
-    /// <returns>Null when it is not open, or not seen.</returns>
+    /// <returns>Null if no such established connection is found.</returns>
     public static uint? OfTcp(IPEndPoint client, IPEndPoint server)
     {
         var (from, to) = (Plain(client), Plain(server));
         return SocketDiagnosis.OwnerOf(from, to) ?? InTables(from, to);
     }
 
-    /// <summary>For kernels without sock_diag. Reading takes as long as there are connections, and a table that changes meanwhile may miss a line.</summary>
-    /// <param name="folder">The tables of the network namespace in which this process is.</param>
+    /// <summary>
+    /// The fallback for kernels without sock_diag. It scans all connections, and may miss one if the table changes meanwhile.
+    /// </summary>
+    /// <param name="folder">The directory with the socket tables of this process's network namespace.</param>
     internal static uint? InTables(IPEndPoint from, IPEndPoint to, string folder = "/proc/net") =>
-        // A socket for both families, as .NET's HttpClient uses, has its IPv4 connections in the table of IPv6.
+        // IPv4 connections of dual-stack sockets, which .NET's HttpClient uses, are listed in the IPv6 table.
         (from.AddressFamily == AddressFamily.InterNetwork ? Find(Path.Combine(folder, "tcp"), from, to) : null)
         ?? Find(Path.Combine(folder, "tcp6"), Wide(from), Wide(to));
 
@@ -52,7 +54,7 @@ static class SocketOwner
         return null;
     }
 
-    /// <summary>Word by word in the byte order of the machine, as the kernel prints them.</summary>
+    /// <summary>Formats an endpoint as in /proc/net/tcp: the address as 32-bit words in host byte order.</summary>
     static string Shown(IPEndPoint end) =>
         $"{string.Concat(MemoryMarshal.Cast<byte, uint>(end.Address.GetAddressBytes()).ToArray().Select(word => word.ToString("X8", CultureInfo.InvariantCulture)))}:{end.Port:X4}";
 

@@ -1,16 +1,16 @@
 namespace OvirtSpm.Linux;
 
-/// <summary>What the kernel says of its devices, a value in each file.</summary>
+/// <summary>Reads device attributes from sysfs.</summary>
 static class Sysfs
 {
-    /// <summary>Before the WWID in the uuid of a multipath device.</summary>
+    /// <summary>The prefix of the WWID in a multipath device's device-mapper UUID.</summary>
     public const string Multipath = "mpath-";
 
     /// <summary>The directories of all block devices.</summary>
     public static IEnumerable<string> BlockDevices(string sysfs) =>
         Directory.Exists($"{sysfs}/block") ? Directory.GetFileSystemEntries($"{sysfs}/block").Order(StringComparer.Ordinal) : [];
 
-    /// <summary>The directory of the device that a path leads to.</summary>
+    /// <summary>The sysfs directory of a block device, following symbolic links.</summary>
     public static string DirectoryOf(string path, string sysfs = "/sys")
     {
         var target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
@@ -30,11 +30,11 @@ static class Sysfs
         }
     }
 
-    /// <param name="device">Its directory.</param>
-    /// <returns>The name that the LUN has for itself; null when it is no multipath device.</returns>
+    /// <param name="device">The device's sysfs directory.</param>
+    /// <returns>The LUN's WWID, or null if this is not a multipath device.</returns>
     public static string? MultipathWwid(string device) =>
         Text($"{device}/dm/uuid") is { } uuid && uuid.StartsWith(Multipath, StringComparison.Ordinal) ? uuid[Multipath.Length..] : null;
 
-    /// <summary>Where a multipath device is opened.</summary>
+    /// <summary>The <c>/dev/mapper</c> path for a device's sysfs directory.</summary>
     public static string MapperPath(string device) => "/dev/mapper/" + Text($"{device}/dm/name");
 }

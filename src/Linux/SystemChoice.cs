@@ -3,7 +3,7 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Randomness of the kernel. Hosts that start at the same instant must not choose the same.</summary>
+/// <summary>Uses the system's random source, so that hosts that start at the same instant make different choices.</summary>
 public sealed class SystemChoice : IChoice
 {
     public static SystemChoice Instance { get; } = new();

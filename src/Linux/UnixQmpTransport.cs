@@ -3,7 +3,7 @@ using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>The way to one QEMU's monitor: its Unix socket.</summary>
+/// <summary>Connects to a QEMU monitor's Unix socket.</summary>
 sealed class UnixQmpTransport(string path) : IQmpTransport
 {
     public string Name => path;

@@ -8,21 +8,21 @@ using OvirtSpm.Linux.Rings;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Serves exports on Unix sockets, with memory that direct I/O takes as it is.</summary>
+/// <summary>Serves NBD exports on Unix sockets, with buffers aligned for direct I/O.</summary>
 sealed class UnixVolumeServer : IVolumeServer
 {
     static readonly NbdServerOptions options = new() { Memory = AlignedBufferPool.Shared };
 
-    /// <summary>Whether it is kept who has a socket open: guests do, for longer than a node lives.</summary>
+    /// <summary>Whether to record each socket's clients on disk, because guests outlive a node process.</summary>
     public bool KeepsClients { get; init; }
 
-    /// <summary>Whose members may open the sockets; null for nobody but this user.</summary>
+    /// <summary>The group that may open the sockets; if null, only this user may.</summary>
     public SocketGroup? Guests { get; init; }
 
     /// <summary>Each connection gets a thread with an io_uring.</summary>
     public bool UsesRings { get; init; }
 
-    /// <summary>Told when a connection gets none after all, and why.</summary>
+    /// <summary>Called with the reason when a connection cannot get an io_uring and falls back to a plain socket.</summary>
     public Action<string>? NoRing { get; init; }
 
     public ILogger Log { get; init; } = NullLogger.Instance;

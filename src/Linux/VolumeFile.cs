@@ -6,7 +6,7 @@ namespace OvirtSpm.Linux;
 /// <summary>The file of a volume, open for direct I/O.</summary>
 internal sealed unsafe class VolumeFile : IOpenFile
 {
-    /// <summary>qemu-img keeps eight requests in flight.</summary>
+    /// <summary>The threads that serve qemu-img, which keeps up to eight requests in flight.</summary>
     const int Threads = 4;
 
     readonly DeviceHandle handle;
@@ -21,13 +21,13 @@ internal sealed unsafe class VolumeFile : IOpenFile
 
     public IDataDevice Data { get; }
 
-    /// <exception cref="IOException">It is no regular file, or cannot be opened.</exception>
+    /// <exception cref="IOException">The path is not a regular file, or cannot be opened.</exception>
     public static VolumeFile Open(string path, bool readOnly, int sectorSize, long mostBytes)
     {
         DeviceHandle? handle = null;
         try
         {
-            // A link would lead to what is not the domain's: its name and what was opened have to be one file.
+            // A symbolic link could point outside the domain, so the name itself and the opened file must have the same inode.
             FileStatus named, status;
             if (Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW, Libc.STATX_BASIC_STATS, &named) == 0 && (named.Mode & Libc.S_IFMT) != Libc.S_IFREG)
             {
@@ -86,7 +86,7 @@ internal sealed unsafe class VolumeFile : IOpenFile
 
     public void Dispose()
     {
-        // The threads of the lane keep the file open for a moment, and whoever was told that the work is done may start a guest in it.
+        // Unlock explicitly: the lane's threads keep the file open a moment longer, and the caller may start a guest on it at once.
         if (isLocked && device.OutstandingWrites == 0)
         {
             device.UnlockRange(ImageLocks.First, ImageLocks.Length);

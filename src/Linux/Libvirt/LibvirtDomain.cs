@@ -71,7 +71,7 @@ sealed unsafe class LibvirtDomain : SafeHandle
 
     public string Xml() => virDomainGetXMLDesc(handle, 0) is not 0 and var text ? Take(text) : throw Failure("dumpxml");
 
-    /// <summary>By the index of each image. Empty while another call has the domain's monitor.</summary>
+    /// <summary>The statistics by backing chain index. Empty while another call holds the domain's monitor.</summary>
     public Dictionary<string, (long Highest, long Threshold, long Capacity)> ImageStats()
     {
         var domains = stackalloc nint[] { handle, 0 };
@@ -135,7 +135,7 @@ sealed unsafe class LibvirtDomain : SafeHandle
         return Take(reply);
     }
 
-    /// <summary>Ends <see cref="Events"/>.</summary>
+    /// <summary>Completes <see cref="Events"/> with an error, and returns an equivalent one to throw.</summary>
     public QmpSessionException End(string why)
     {
         events.Writer.TryComplete(new QmpSessionException(why));

@@ -8,7 +8,7 @@ using static OvirtSpm.Linux.Libvirt.LibvirtCalls;
 
 namespace OvirtSpm.Linux.Libvirt;
 
-/// <summary>A watch's requests, expressed in libvirt's API. An image is named as libvirt names it: <c>vda[3]</c>.</summary>
+/// <summary>A guest monitoring session over libvirt's API. Images have libvirt's names, such as <c>vda[3]</c>.</summary>
 sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSession, IDisposable
 {
     Task<MigrationPhase>? phaseCall;
@@ -47,7 +47,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     public Task KillAsync(CancellationToken stop) => DoAsync(domain.Destroy, stop);
 
-    /// <summary>Closing is a call to libvirtd, too.</summary>
+    /// <summary>Closes in the background, because that is also a blocking call to libvirtd.</summary>
     public void Dispose() => _ = BlockingAsync(() =>
     {
         domain.End("the watch was stopped");

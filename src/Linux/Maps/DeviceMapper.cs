@@ -11,14 +11,18 @@ sealed class DeviceMapper : IDeviceMapper
 
     public const nuint ListDevices = 2, DevCreate = 3, DevRemove = 4, DevSuspend = 6, TableLoad = 9, TableStatus = 12;
 
-    /// <summary>libdevmapper's sign to udev's rules that an event is a real activation, in the upper half of the cookie. Without it they would ignore
-    /// the device. The lower half stays 0: no semaphore is waited for, the nodes themselves are (see <see cref="DeviceNodes"/>). A semaphore would outlive a killed node.</summary>
+    /// <summary>
+    /// DM_UDEV_PRIMARY_SOURCE_FLAG in the upper half of the udev cookie; without it, udev's rules ignore the device. The lower half is 0,
+    /// because a semaphore would outlive a killed node. <see cref="DeviceNodes"/> polls for the device nodes instead.
+    /// </summary>
     const uint PrimarySource = 0x40 << 16;
 
-    /// <summary>Nothing of udev's looks into the device: a scan of its end would wait behind it.</summary>
+    /// <summary>Disables udev's subsystem, disk and other rules for a tail layer, because a scan of its end would block.</summary>
     const uint NoRules = (0x02 | 0x04 | 0x08) << 16;
 
-    /// <summary>LVM's link is made, and the content is left alone: the host must not assemble a RAID or a btrfs that a guest has on a raw disk.</summary>
+    /// <summary>
+    /// Lets udev create LVM's symlink but not scan the contents: the host must not assemble a guest's RAID or btrfs on a raw disk.
+    /// </summary>
     const uint NoScan = (0x04 | 0x08) << 16;
 
     readonly DeviceHandle control;
@@ -27,8 +31,10 @@ sealed class DeviceMapper : IDeviceMapper
 
     DeviceMapper(DeviceHandle control) => this.control = control;
 
-    /// <summary>For the only node of this machine that maps volumes of a domain: a map is the machine's, and two nodes would take each other's away.</summary>
-    /// <exception cref="Refusal">There is another one, or no device-mapper.</exception>
+    /// <summary>
+    /// Opens device-mapper under a per-domain lock. Maps are machine-wide, so two nodes of one domain would remove each other's.
+    /// </summary>
+    /// <exception cref="Refusal">Another node holds the lock, or device-mapper is unavailable.</exception>
     public static DeviceMapper OpenFor(Guid domain)
     {
         var (mapper, path) = (Open(), LockOf(domain));
@@ -41,7 +47,7 @@ sealed class DeviceMapper : IDeviceMapper
             }
             catch (IOException) when (tries > 0)
             {
-                // The guard of an earlier life tries it for an instant.
+                // The guard of a previous node process takes the lock briefly to test it.
                 Thread.Sleep(50);
             }
             catch (IOException)
@@ -56,7 +62,7 @@ sealed class DeviceMapper : IDeviceMapper
     /// <summary>Locked by the node that maps the domain's volumes.</summary>
     public static string LockOf(Guid domain) => $"/run/spm-dm-{domain}.lock";
 
-    /// <exception cref="Refusal">This kernel or this container has none.</exception>
+    /// <exception cref="Refusal">Device-mapper is unavailable in this kernel or container.</exception>
     static DeviceMapper Open()
     {
         var descriptor = Libc.open(Control, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
@@ -68,7 +74,7 @@ sealed class DeviceMapper : IDeviceMapper
         return new DeviceMapper(new DeviceHandle(descriptor));
     }
 
-    /// <returns>Null where there is none.</returns>
+    /// <returns>Null if device-mapper is unavailable.</returns>
     public static DeviceMapper? TryOpen()
     {
         try
@@ -89,9 +95,9 @@ sealed class DeviceMapper : IDeviceMapper
         return [.. DeviceMapperMessage.Names(answer).Select(map => map.Uuid ?? Find(map.Name, "")?.Uuid ?? "").Where(uuid => uuid.Length > 0)];
     }
 
-    /// <summary>Of a map of one target: its table and its state, as the target prints them.</summary>
-    /// <remarks>NoFlush: a target that would write before it answers is not to wait for its paths.</remarks>
-    /// <returns>Null when there is no such map.</returns>
+    /// <summary>Returns the table and status parameters of a map with a single target.</summary>
+    /// <remarks>NoFlush keeps a target from writing before it reports, which could block on failed paths.</remarks>
+    /// <returns>Null if there is no such map, or it does not have exactly one target.</returns>
     public (string Name, string Table, string Status)? StatusOf(string uuid)
     {
         var problem = $"map {uuid} cannot be queried";
@@ -108,7 +114,7 @@ sealed class DeviceMapper : IDeviceMapper
         Require(Call(TableLoad, DeviceMapperMessage.Build("", uuid, readOnly ? DeviceMapperMessage.ReadOnly : 0, 0, table, 0)).Errno, $"the table of map {uuid} cannot be loaded");
 
     public void Resume(string uuid) =>
-        // No file system of this host lies on a guest's disk: none is to be frozen for the moment of the change.
+        // SkipLockFs: the host does not mount guest disks, so there is no file system to freeze during the table swap.
         Require(Call(DevSuspend, DeviceMapperMessage.Build("", uuid, DeviceMapperMessage.SkipLockFs, Cookie(uuid), [], 0)).Errno, $"map {uuid} cannot be resumed");
 
     public void Suspend(string uuid) =>
@@ -159,7 +165,7 @@ sealed class DeviceMapper : IDeviceMapper
         return DeviceMapperMessage.State(answer, hasLive ? DeviceMapperMessage.Targets(answer) : []);
     }
 
-    /// <summary>With as much room as the answer needs: what does not fit the kernel leaves out, and says so.</summary>
+    /// <summary>Runs a query, retrying with a larger buffer while the kernel reports a truncated reply.</summary>
     /// <returns>Null when there is no such map.</returns>
     byte[]? Ask(nuint command, string name, string uuid, uint flags, string problem)
     {
@@ -178,7 +184,7 @@ sealed class DeviceMapper : IDeviceMapper
         }
     }
 
-    /// <summary>The answer overwrites the message.</summary>
+    /// <summary>Issues the ioctl. The reply overwrites the message.</summary>
     unsafe (byte[] Answer, int Errno) Call(nuint command, byte[] message)
     {
         var held = false;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>What goes to <c>/dev/mapper/control</c> and comes back: a header, then targets or names.</summary>
+/// <summary>Builds and parses the ioctl messages of <c>/dev/mapper/control</c>: a header followed by targets or names.</summary>
 /// <remarks><code>
 /// dm_ioctl        0 u32 version[3]   12 u32 data size (all of it)   16 u32 data start   20 u32 target count   24 i32 open count
 ///                28 u32 flags   32 u32 event (udev's cookie)   40 u64 device   48 128B name   176 129B uuid   312 end
@@ -22,10 +22,10 @@ internal static class DeviceMapperMessage
 
     public const uint ListHasUuid = 1, ListHasNoUuid = 2;
 
-    /// <summary>The version that every kernel since 2.6 accepts; what is newer here is only used where the kernel has it.</summary>
+    /// <summary>The interface version that every kernel since 2.6 accepts.</summary>
     private const int Major = 4, Minor = 0;
 
-    /// <param name="room">For the answer, at least.</param>
+    /// <param name="room">The minimum space for the reply, in bytes.</param>
     public static byte[] Build(string name, string uuid, uint flags, uint cookie, IReadOnlyList<MapTarget> targets, int room)
     {
         var body = targets.Sum(target => TargetSize(target));
@@ -56,7 +56,7 @@ internal static class DeviceMapperMessage
 
     public static uint Flags(ReadOnlySpan<byte> message) => BinaryPrimitives.ReadUInt32LittleEndian(message[FlagsAt..]);
 
-    /// <summary>Of the answer to a table's status.</summary>
+    /// <summary>Parses the header of a DM_TABLE_STATUS reply.</summary>
     public static MapState State(ReadOnlySpan<byte> message, IReadOnlyList<MapTarget> live)
     {
         var flags = Flags(message);
@@ -83,13 +83,13 @@ internal static class DeviceMapperMessage
         return targets;
     }
 
-    /// <returns>A null uuid: this kernel does not say (5.12 and later do); an empty one: the map has none.</returns>
+    /// <returns>The UUID is null if the kernel did not list it, and empty if the map has none.</returns>
     public static List<(string Name, string? Uuid)> Names(ReadOnlySpan<byte> message)
     {
         var names = new List<(string, string?)>();
         var (from, to) = (BinaryPrimitives.ReadInt32LittleEndian(message[StartAt..]), BinaryPrimitives.ReadInt32LittleEndian(message[SizeAt..]));
         var list = message[from..Math.Max(from, Math.Min(to, message.Length))];
-        // A list without entries is one entry without a device.
+        // An empty list is encoded as one entry with device number 0.
         while (list.Length > ListNameAt && BinaryPrimitives.ReadUInt64LittleEndian(list) != 0)
         {
             var next = BinaryPrimitives.ReadInt32LittleEndian(list[ListNextAt..]);
@@ -111,7 +111,7 @@ internal static class DeviceMapperMessage
         return (flags & ListHasUuid) != 0 ? Text(entry[ListUuidAt..]) : (flags & ListHasNoUuid) != 0 ? "" : null;
     }
 
-    /// <summary>The kernel writes device numbers in 64 bits as it did in 32: minor 0–7, major 8–19, the rest of minor above.</summary>
+    /// <summary>Decodes the kernel's device number: bits 0–7 are the low minor, 8–19 the major, and 20–31 the rest of the minor.</summary>
     public static uint MajorOf(ulong device) => (uint)(device >> 8) & 0xfff;
 
     public static uint MinorOf(ulong device) => (uint)((device & 0xff) | ((device >> 12) & 0xfff00));

@@ -2,8 +2,11 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary><c>/dev/mapper/NAME</c> and, as LVM has it, <c>/dev/GROUP/VOLUME</c>, which leads there.</summary>
-/// <remarks>Where udev runs they are its business and are waited for; elsewhere (containers, rescue systems), and when it does not come, they are made here.</remarks>
+/// <summary>Provides <c>/dev/mapper/NAME</c> and LVM's symlink <c>/dev/GROUP/VOLUME</c>.</summary>
+/// <remarks>
+/// If udev is running, this waits for it to create them. Without udev (containers, rescue systems), or after a timeout, they are created
+/// here.
+/// </remarks>
 internal static unsafe class DeviceNodes
 {
     const string Udev = "/run/udev/control";
@@ -51,7 +54,7 @@ internal static unsafe class DeviceNodes
         {
             throw new IOException($"'{map.Number}' is not a device number.");
         }
-        // Of a map that was removed behind our back: the number may be another device's by now.
+        // A map that was removed by another program may have left a stale node, whose number could belong to another device.
         File.Delete(node);
         if (Libc.mknod(node, Libc.S_IFBLK | 0x180, Device(uint.Parse(major), uint.Parse(minor))) != 0)
         {
@@ -77,7 +80,7 @@ internal static unsafe class DeviceNodes
         var directory = Path.GetDirectoryName(Link(group, volume))!;
         if (!Directory.Exists(directory))
         {
-            // lvchange was here before.
+            // Already removed, for example by lvchange.
             return;
         }
         File.Delete(Link(group, volume));
@@ -100,7 +103,7 @@ internal static unsafe class DeviceNodes
 
     static string Link(string group, string volume) => $"/dev/{group}/{volume}";
 
-    /// <summary>As makedev(3) has it.</summary>
+    /// <summary>The same encoding as makedev(3).</summary>
     static ulong Device(uint major, uint minor) =>
         ((ulong)(major & 0xfff) << 8) | ((ulong)(major & ~0xfffu) << 32) | (minor & 0xff) | ((ulong)(minor & ~0xffu) << 12);
 }

@@ -1,8 +1,8 @@
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>Port: the kernel's device-mapper. Maps are addressed by their uuid: a name may be somebody else's by now.</summary>
-/// <remarks>All calls block; those that wait for I/O say so.</remarks>
-/// <exception cref="IOException">The kernel refused; the message says what and why.</exception>
+/// <summary>Port: the kernel's device-mapper. Maps are addressed by UUID, because a name may have been reused.</summary>
+/// <remarks>All calls are synchronous.</remarks>
+/// <exception cref="IOException">The kernel rejected the call.</exception>
 internal interface IDeviceMapper
 {
     /// <returns>Null when there is no such map.</returns>
@@ -11,43 +11,45 @@ internal interface IDeviceMapper
     /// <summary>Uuids of all maps of this machine that have one.</summary>
     IReadOnlyList<string> List();
 
-    /// <summary>A map without a table: a device of no size.</summary>
+    /// <summary>Creates a map without a table, which is a device of size zero.</summary>
     void Create(string name, string uuid);
 
-    /// <summary>The table that the next resume makes live; replaces one that waits for that.</summary>
+    /// <summary>Loads the inactive table, replacing any previous one. The next resume makes it live.</summary>
     void Load(string uuid, IReadOnlyList<MapTarget> table, bool readOnly);
 
-    /// <summary>Makes the loaded table live. Before that, I/O under the live one is waited for.</summary>
+    /// <summary>Makes the loaded table live, after waiting for the I/O in flight under the old one.</summary>
     void Resume(string uuid);
 
-    /// <summary>What comes from now on waits, until a table is resumed that takes it. Only for a map below which nothing is under way.</summary>
+    /// <summary>Queues all new I/O until the map is resumed. Use it only on a map with no I/O in flight.</summary>
     void Suspend(string uuid);
 
-    /// <summary>Requests that a map has taken and not answered.</summary>
-    /// <remarks>What waits in a suspended map is not counted there (6.1 counts a request when it leaves the queue), but in the map above it.</remarks>
+    /// <summary>Counts the requests that a map has accepted and not completed.</summary>
+    /// <remarks>
+    /// Requests queued in a suspended map are counted only in the map above it: Linux 6.1 counts them when they leave the queue.
+    /// </remarks>
     InFlight InFlight(string number);
 
-    /// <returns>False: somebody has it open, and it stays.</returns>
+    /// <returns>False if the map is open and was not removed.</returns>
     /// <exception cref="RemovalStuckException">The kernel did not finish in time.</exception>
     bool Remove(string uuid);
 
     /// <summary>UUIDs of the maps whose removal is overdue.</summary>
     IReadOnlyList<string> StuckRemovals { get; }
 
-    /// <summary>Gone as soon as nobody has it open.</summary>
+    /// <summary>Removes the map on its last close (deferred removal).</summary>
     void RemoveWhenClosed(string uuid);
 
-    /// <summary>The device nodes are there, and are this map's.</summary>
+    /// <summary>Ensures that the device node and the symlink exist and refer to this map.</summary>
     /// <returns>The path under which guests open it: <c>/dev/GROUP/VOLUME</c>.</returns>
     string MakeNodes(MapState map, string group, string volume);
 
-    /// <summary>As <see cref="MakeNodes"/>, for a map that is no volume of LVM's.</summary>
+    /// <summary>Like <see cref="MakeNodes"/>, for a map that is not an LVM volume.</summary>
     /// <returns><c>/dev/mapper/NAME</c>.</returns>
     string MakeNode(MapState map);
 
-    /// <summary>Takes away what <see cref="MakeNode"/> made.</summary>
+    /// <summary>Undoes <see cref="MakeNode"/>.</summary>
     void RemoveNode(string name);
 
-    /// <summary>Takes the nodes away that <see cref="MakeNodes"/> made.</summary>
+    /// <summary>Undoes <see cref="MakeNodes"/>.</summary>
     void RemoveNodes(string name, string group, string volume);
 }

@@ -3,7 +3,7 @@ using OvirtSpm.LvmMetadata.Model;
 
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>What the kernel and LVM know a volume's map by.</summary>
+/// <summary>The names by which device-mapper and LVM identify a volume's map.</summary>
 internal sealed record MapIdentity(string Uuid, string Name, string Group, string Volume)
 {
     public static MapIdentity Of(VolumeGroup group, LogicalVolume volume) =>

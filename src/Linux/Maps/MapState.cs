@@ -1,7 +1,7 @@
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>What the kernel says of one map.</summary>
-/// <param name="Number"><c>MAJOR:MINOR</c> of the device that it is.</param>
+/// <summary>The state of one map, as the kernel reports it.</summary>
+/// <param name="Number">The map's device number, as <c>MAJOR:MINOR</c>.</param>
 /// <param name="HasLive">False between its creation and the first resume.</param>
 /// <param name="HasInactive">A table was loaded that no resume has made live.</param>
 /// <param name="Live">Empty without a live table.</param>

@@ -2,7 +2,7 @@ using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>Tables of linear maps, and how one relates to another.</summary>
+/// <summary>Builds and compares linear device-mapper tables.</summary>
 internal static class MapTable
 {
     private const int SectorBytes = 512;
@@ -23,10 +23,10 @@ internal static class MapTable
         return targets;
     }
 
-    /// <summary>Every sector fails.</summary>
+    /// <summary>Returns a table of the same size that fails all I/O.</summary>
     public static IReadOnlyList<MapTarget> Error(IReadOnlyList<MapTarget> live) => [new MapTarget(0, Math.Max(1, live.Sum(target => target.LengthSectors)), "error", "")];
 
-    /// <summary>R12: does every sector that is live lie at the same place in <paramref name="next"/>?</summary>
+    /// <summary>R12: whether <paramref name="next"/> maps every sector of the live table to the same location.</summary>
     public static bool IsPrefix(IReadOnlyList<MapTarget> live, IReadOnlyList<MapTarget> next)
     {
         if (Joined(live) is not { } now || Joined(next) is not { } then || now.Count > then.Count)
@@ -48,8 +48,8 @@ internal static class MapTable
 
     public static bool IsSame(IReadOnlyList<MapTarget> one, IReadOnlyList<MapTarget> other) => IsPrefix(one, other) && IsPrefix(other, one);
 
-    /// <summary>LVM has a line for each of its segments, we one for each piece of a device.</summary>
-    /// <returns>Null when a line is not linear, or not where the one before it ends.</returns>
+    /// <summary>Merges physically contiguous targets, because lvm2 may split the same mapping into different lines.</summary>
+    /// <returns>Null if a target is not linear, or does not start where the previous one ends.</returns>
     private static List<(string Device, long Offset, long Length)>? Joined(IReadOnlyList<MapTarget> table)
     {
         var pieces = new List<(string Device, long Offset, long Length)>();

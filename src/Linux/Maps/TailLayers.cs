@@ -2,24 +2,26 @@ using System.Globalization;
 
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>Names of the maps above a volume's own. Written as LVM writes the layers of its volumes: lvm2 and udev's rules for it then leave them alone.</summary>
+/// <summary>
+/// Names the maps stacked on a volume's own map. They follow LVM's convention for layers, so lvm2 and its udev rules ignore them.
+/// </summary>
 internal static class TailLayers
 {
-    /// <summary>In the uuid and the name of every hold, before its number.</summary>
+    /// <summary>The suffix in the UUID and name of every hold map, followed by its number.</summary>
     public const string Hold = "-spmhold";
 
     private const string Guest = "-spm", Gate = "-spmgate";
 
-    /// <summary>What guests open: the volume's map, and what is held behind its end.</summary>
+    /// <summary>The map that guests open: the volume, followed by the tail in which writes are held.</summary>
     public static MapIdentity GuestOf(MapIdentity volume) => Layer(volume, Guest);
 
-    /// <summary>Above a hold, so that what waits there can be counted.</summary>
+    /// <summary>The map above a hold map, in which the held requests can be counted.</summary>
     public static MapIdentity GateOf(MapIdentity volume, int number) => Layer(volume, string.Create(CultureInfo.InvariantCulture, $"{Gate}{number}"));
 
-    /// <summary>Where a write behind the end waits.</summary>
+    /// <summary>The suspended map in which a write beyond the end of the volume waits (R14).</summary>
     public static MapIdentity HoldOf(MapIdentity volume, int number) => Layer(volume, string.Create(CultureInfo.InvariantCulture, $"{Hold}{number}"));
 
-    /// <summary>Is it a layer of any volume?</summary>
+    /// <summary>Whether the UUID is that of a guest, gate or hold map of any volume.</summary>
     public static bool IsOne(string uuid) => uuid.StartsWith("LVM-", StringComparison.Ordinal) && uuid.Contains(Guest, StringComparison.Ordinal);
 
     public static bool IsOf(string volumeUuid, string uuid) => uuid.StartsWith(volumeUuid + Guest, StringComparison.Ordinal);
@@ -28,7 +30,7 @@ internal static class TailLayers
 
     public static bool IsHold(string uuid) => uuid.Contains(Hold, StringComparison.Ordinal);
 
-    /// <summary>Of a gate or a hold.</summary>
+    /// <summary>The sequence number of a gate or hold map.</summary>
     public static int NumberOf(string uuid) =>
         int.TryParse(uuid[(uuid.LastIndexOf('-') + Gate.Length)..], NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 

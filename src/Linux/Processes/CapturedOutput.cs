@@ -2,10 +2,10 @@ using System.Text;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>What a program says, read while it runs: it would wait for ever for somebody to read it. Only the beginning is kept.</summary>
+/// <summary>Drains a child process's output so that it never blocks on the pipe, and keeps the beginning.</summary>
 sealed class CapturedOutput
 {
-    /// <summary>Something that the program started may have its output open still, and go on for days.</summary>
+    /// <summary>Limits the wait for end of file, because a descendant may keep the pipe open indefinitely.</summary>
     static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     readonly StringBuilder text = new();
@@ -13,7 +13,7 @@ sealed class CapturedOutput
 
     public CapturedOutput(StreamReader output, int mostCharacters = 8192) => reading = ReadAsync(output, mostCharacters);
 
-    /// <summary>Asked when the program has ended.</summary>
+    /// <summary>Returns the captured text. Call it after the process has exited.</summary>
     public async Task<string> AllAsync(TimeProvider clock, TimeSpan? patience = null)
     {
         await Task.WhenAny(reading, Task.Delay(patience ?? Patience, clock));
@@ -23,7 +23,7 @@ sealed class CapturedOutput
         }
     }
 
-    /// <summary>On one line, for a message.</summary>
+    /// <summary>Joins the first four lines into one, for a message.</summary>
     public async Task<string> SentenceAsync(TimeProvider clock) =>
         string.Join("; ", (await AllAsync(clock)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Take(4)).TrimEnd('.');
 
@@ -42,7 +42,7 @@ sealed class CapturedOutput
         }
         catch (Exception closed) when (closed is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            // Nobody wants to know any more.
+            // The stream was closed; keep what has been read.
         }
     }
 }

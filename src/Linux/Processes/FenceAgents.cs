@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 namespace OvirtSpm.Linux.Processes;
 
 /// <summary>Runs the power agents of fence-agents. Each host has a file of <c>name=value</c> lines, which go to standard input.</summary>
-/// <param name="owner">Nobody else may be able to read the files, which hold passwords, or to change what they run.</param>
+/// <param name="owner">
+/// The user that must own the files and have sole access to them, because they hold passwords and name a program to run.
+/// </param>
 sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner = 0)
 {
     public const string Usual = "/etc/spm/fence";
@@ -27,7 +29,9 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     /// <inheritdoc cref="IsOnAsync"/>
     public Task SwitchAsync(string host, bool on) => RunAsync(host, on ? "on" : "off", 0);
 
-    /// <summary>R40: a host behind a closed switch port keeps running, and would write again after <c>on</c>.</summary>
+    /// <summary>
+    /// R39: rejects fabric agents. A host behind a closed switch port keeps running, and would write again after <c>on</c>.
+    /// </summary>
     /// <remarks>Such agents declare that <c>on</c> runs automatically when a host joins. A script without metadata is accepted.</remarks>
     /// <exception cref="Refusal">The agent cuts a fabric, or its file cannot be used.</exception>
     public async Task RequirePowerAgentAsync(string host)
@@ -78,7 +82,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
         }
         catch (IOException)
         {
-            // It has exited without reading; its exit code is judged.
+            // The agent exited without reading its input; the caller checks its exit code.
         }
     }
 

@@ -2,25 +2,27 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>A file that is seen whole or not at all: written under another name beside its place, then moved there.</summary>
+/// <summary>Writes a file atomically, by renaming a temporary file in the same directory.</summary>
 static class FileReplacement
 {
-    /// <summary>What a file has that everybody may read.</summary>
+    /// <summary>Mode 0644.</summary>
     public const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <param name="replace">Otherwise a file that came there meanwhile stays.</param>
-    /// <exception cref="IOException">It is not there; what was there is.</exception>
+    /// <param name="replace">If false, an existing file is kept and the call fails.</param>
+    /// <exception cref="IOException">
+    /// The write failed. The target is unchanged, unless only the final flush of its directory failed.
+    /// </exception>
     public static void Write(string target, ReadOnlySpan<byte> bytes, UnixFileMode mode, bool replace)
     {
         var written = $"{target}.{Guid.NewGuid():n}.part";
         try
         {
-            // Nobody reads a private one meanwhile.
+            // Set the mode at creation, so that a private file is never readable by others.
             using (var file = new FileStream(written, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode }))
             {
                 file.Write(bytes);
             }
-            // The umask may have taken something away.
+            // The umask may have cleared some bits.
             TrySetMode(written, mode);
             Publish(written, target, replace);
         }
@@ -30,11 +32,11 @@ static class FileReplacement
         }
     }
 
-    /// <param name="written">Complete, in the same directory as <paramref name="target"/>.</param>
+    /// <param name="written">The finished temporary file, in the same directory as <paramref name="target"/>.</param>
     /// <inheritdoc cref="Write"/>
     public static void Publish(string written, string target, bool replace)
     {
-        // Its bytes before its name: after a power cut the name must not stand for a file with holes.
+        // Flush before the rename, so that a power failure cannot leave an incomplete file under the final name.
         using (var bytes = File.OpenHandle(written, FileMode.Open, FileAccess.ReadWrite))
         {
             RandomAccess.FlushToDisk(bytes);

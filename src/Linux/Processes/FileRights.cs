@@ -1,11 +1,11 @@
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Who may change what a path leads to.</summary>
+/// <summary>Checks that only root can modify a file or directory.</summary>
 static class FileRights
 {
     const int OwnerAt = 20, ModeAt = 28, KindMask = 0xF000, Link = 0xA000, WrittenByOthers = 0b000_010_010;
 
-    /// <returns>A clause about "it": why somebody else than root may; null when nobody may.</returns>
+    /// <returns>Why another user might modify it, as a clause such as "it is a link"; null if only root can.</returns>
     public static unsafe string? WhyNotOnlyRoots(string path)
     {
         var result = stackalloc byte[256];

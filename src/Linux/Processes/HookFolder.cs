@@ -2,10 +2,10 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Hooks as files: the executables in <c>before</c> and <c>after</c>, in the order of their names.</summary>
-/// <param name="warn">Told of those that failed after a change.</param>
-/// <param name="folder">Has the two.</param>
-/// <param name="owner">Nobody else may be able to write what is run here: it has this program's rights.</param>
+/// <summary>Runs the executables in the <c>before</c> and <c>after</c> directories as hooks, in name order.</summary>
+/// <param name="warn">Receives the failures of <c>after</c> hooks.</param>
+/// <param name="folder">The parent of both directories.</param>
+/// <param name="owner">The only user that may have write access to the hooks, because they run with this program's privileges.</param>
 sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder = HookFolder.Usual, uint owner = 0) : IHooks
 {
     public const string Usual = "/etc/spm/hooks.d";
@@ -20,7 +20,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
 
     public async Task BeforeAsync(HookedChange change, CancellationToken stop)
     {
-        // Both now: one that may not run afterwards would be missed only when the change is done.
+        // Validate the "after" hooks here too, while the change can still be refused.
         var (before, _) = (Find(Before), Find(After));
         foreach (var hook in before)
         {
@@ -58,7 +58,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         }
         RefuseForeign(folder);
         RefuseForeign(place);
-        // An editor leaves its backup beside the file, with the same rights.
+        // Skip editors' backup and swap files, which may be executable too.
         List<string> found =
         [
             .. Directory.EnumerateFiles(place).Where(file => Path.GetFileName(file) is var name && !name.StartsWith('.') && !name.EndsWith('~') && (ModeOf(file) & Executable) != 0)
@@ -90,7 +90,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         }
         catch (IOException)
         {
-            // A link that leads nowhere.
+            // A dangling symbolic link.
             return UnixFileMode.None;
         }
     }

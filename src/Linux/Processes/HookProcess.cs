@@ -4,20 +4,20 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Runs one hook to its end, or to the end of its time.</summary>
+/// <summary>Runs one hook with a timeout.</summary>
 static class HookProcess
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    /// <summary>For words that are in the pipe already when somebody else keeps it open.</summary>
+    /// <summary>How long to wait for remaining output if a descendant keeps the pipe open.</summary>
     static readonly TimeSpan Drain = TimeSpan.FromSeconds(1);
 
     const int MostWords = 4096;
 
-    /// <returns>What went wrong, as the rest of a sentence; null: nothing.</returns>
+    /// <returns>The failure, worded to follow "the hook NAME"; null on success.</returns>
     public static async Task<string?> RunAsync(string hook, HookedChange change, TimeProvider clock, CancellationToken stop)
     {
-        // A session of its own: what it starts can be ended with it, and Ctrl-C in a terminal does not end it half-way.
+        // In its own session, the hook can be killed with its descendants, and Ctrl-C in the terminal does not reach it.
         using var process = Start(["setsid", hook, change.Verb], change);
         if (process is null)
         {
@@ -44,9 +44,9 @@ static class HookProcess
         }
         catch (AggregateException)
         {
-            // A user's hook may have started a program with more rights than he has.
+            // A hook may have started a more privileged process, which this user cannot kill.
         }
-        // What left its session was found as a child, what lost its parent is found by its group; the number of the group is not given again so soon.
+        // Killing the tree covers children that left the session; killing the group covers orphans. Its id is not reused this soon.
         _ = Native.kill(-process.Id, Native.SIGKILL);
     }
 

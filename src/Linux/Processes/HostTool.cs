@@ -1,18 +1,18 @@
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Programs of the host that change its disks. They are brought to their end, whatever becomes of this one.</summary>
+/// <summary>Runs host tools that modify disks. They are never canceled, nor killed when this process exits.</summary>
 static class HostTool
 {
-    /// <param name="package">Which brings the program, for people.</param>
-    /// <returns>What it printed.</returns>
-    /// <exception cref="Refusal">It is missing, or says why it did not do it.</exception>
+    /// <param name="package">The package that provides the program, for the error message.</param>
+    /// <returns>The standard output.</returns>
+    /// <exception cref="Refusal">The program is missing or failed.</exception>
     public static async Task<string> RunAsync(string package, string program, params IEnumerable<string> arguments)
     {
         var (code, output, complaint) = await AskAsync(package, program, arguments);
         return code == 0 ? output : throw Refusal.Conflict($"{program} refused: {complaint.Trim().ReplaceLineEndings(" ")}");
     }
 
-    /// <summary>For whoever judges the exit code itself.</summary>
+    /// <summary>Like <see cref="RunAsync"/>, but leaves the exit code to the caller.</summary>
     public static async Task<(int ExitCode, string Output, string Complaint)> AskAsync(
         string package, string program, params IEnumerable<string> arguments) => await ProcessRunner.Start(
         [ProcessRunner.Find(program, "/usr/sbin", "/sbin") ?? program, .. arguments],
@@ -21,7 +21,7 @@ static class HostTool
         [
             // Its output is parsed, and sbin is not on every user's path.
             ("LC_ALL", "C"), ("PATH", $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin"),
-            // lvm2 would complain of what this process has open, before it says why it refuses.
+            // Otherwise lvm2 prints warnings about leaked file descriptors before the actual error.
             ("LVM_SUPPRESS_FD_WARNINGS", "1"),
         ]).CaptureAsync();
 }

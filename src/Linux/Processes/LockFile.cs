@@ -5,7 +5,7 @@ static class LockFile
 {
     const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <remarks>Whoever can open the file can lock it, and no node would start any more: other users cannot.</remarks>
+    /// <remarks>The mode is 0600, because any user who can open the file could lock it and keep the node from starting.</remarks>
     /// <exception cref="IOException">Another process holds it.</exception>
     public static FileStream Take(string path)
     {
@@ -13,7 +13,7 @@ static class LockFile
         {
             Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None, UnixCreateMode = OwnersOnly,
         });
-        // One that an older version left there.
+        // An earlier release may have created the file with a wider mode.
         File.SetUnixFileMode(file.SafeFileHandle, OwnersOnly);
         return file;
     }

@@ -7,9 +7,8 @@ namespace OvirtSpm.Linux.Processes;
 
 /// <summary>A file as a block device, for tools that take nothing else.</summary>
 /// <remarks>
-/// Configured with autoclear while this process holds it open: the kernel detaches it when the last user is gone, so no crash leaves one behind.
-/// One that is attached for good has no autoclear, and keeps the locks of the file description that it was given.
-/// Source: linux/loop.h.
+/// A temporary device uses autoclear: the kernel detaches it on its last close, so a crash leaves none behind. A persistent one has no
+/// autoclear, and keeps the locks of its backing file description. Source: linux/loop.h.
 /// <code>
 /// struct loop_config (304 bytes): 0 u32 backing file   4 u32 block size   8 struct loop_info64   240 u64[8] reserved
 /// struct loop_info64 (232 bytes): 52 u32 flags (1 read-only, 4 autoclear, 16 direct I/O)   56 char[64] file name
@@ -26,30 +25,30 @@ sealed class LoopDevice : IDisposable
 
     public string Path { get; }
 
-    /// <exception cref="UnauthorizedAccessException">This user or container may not make loop devices.</exception>
-    /// <exception cref="IOException">It may, and it did not work.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user or container is not allowed to create loop devices.</exception>
+    /// <exception cref="IOException">The device could not be attached for another reason.</exception>
     public static LoopDevice Attach(string file, int sectorSize, bool writable = false)
     {
         using var backing = Open(file, writable);
         return Attach(backing, file, sectorSize, writable, writable ? AutoClear : ReadOnly | AutoClear);
     }
 
-    /// <summary>For other programs, until <see cref="Detach"/>.</summary>
-    /// <returns>Its path.</returns>
+    /// <summary>Attaches a loop device that outlives this process, until <see cref="Detach"/> is called.</summary>
+    /// <returns>The device's path.</returns>
     public static string AttachForGood(SafeFileHandle backing, string file, int sectorSize)
     {
         using var attached = Attach(backing, file, sectorSize, writable: true, DirectIo);
         return attached.Path;
     }
 
-    /// <summary>The devices that have a file; by its whole path.</summary>
+    /// <summary>Returns the loop devices backed by a file, given by its absolute path.</summary>
     public static IReadOnlyList<string> Of(string file) => !Directory.Exists("/sys/block") ? [] :
     [
         .. Directory.EnumerateDirectories("/sys/block", "loop*").Where(device => TryRead(System.IO.Path.Combine(device, "loop/backing_file")) == file)
             .Select(device => "/dev/" + System.IO.Path.GetFileName(device)),
     ];
 
-    /// <summary>At once, or when the last program that has it open closes it.</summary>
+    /// <summary>Detaches the device immediately, or on its last close if it is in use.</summary>
     public static void Detach(string path)
     {
         using var device = Open(path);
@@ -88,7 +87,7 @@ sealed class LoopDevice : IDisposable
                 return new(path, device);
             }
             device.Dispose();
-            // Somebody else took the same free number in between.
+            // EBUSY: another process took the free device first.
             if (error != Native.EBUSY || attempt >= 20)
             {
                 throw Failure($"{path} cannot be attached to {file}", error);
@@ -121,7 +120,7 @@ sealed class LoopDevice : IDisposable
         }
         catch (FileNotFoundException) when (path.StartsWith("/dev/", StringComparison.Ordinal))
         {
-            // A container without loop devices: nothing here can be done about it from inside.
+            // A container without loop devices; treat that as a lack of permission.
             throw new UnauthorizedAccessException($"{path} does not exist");
         }
     }

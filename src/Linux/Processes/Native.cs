@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Declarations only: what the demo needs of Linux beyond the class library. Numbers are equal on x86-64 and arm64.</summary>
+/// <summary>Declarations of libc calls for processes, files and loop devices. The constants are the same on x86-64 and arm64.</summary>
 static partial class Native
 {
     public const long PidfdSendSignal = 424, PidfdOpen = 434;
@@ -32,14 +32,14 @@ static partial class Native
     [LibraryImport("libc")]
     public static partial uint geteuid();
 
-    /// <param name="process">Below 0: all of a group.</param>
+    /// <param name="process">A negative value selects a process group.</param>
     [LibraryImport("libc", SetLastError = true)]
     public static partial int kill(int process, int signal);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int chown(string path, uint user, uint group);
 
-    /// <remarks>The answer is good until the next call.</remarks>
+    /// <remarks>The result is valid only until the next call.</remarks>
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint getgrnam(string name);
 

@@ -1,11 +1,11 @@
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>A directory that one process makes for itself among everybody's temporary files.</summary>
+/// <summary>Helpers for a process's private directory within the shared temporary directory.</summary>
 static class OwnDirectory
 {
     public static string BootId() => File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
-    /// <summary>A child may remove its own socket meanwhile; what is gone needs no removing.</summary>
+    /// <summary>Removes a directory tree with retries, because a child process may be deleting its socket at the same time.</summary>
     public static void RemoveTree(string directory)
     {
         for (var attempt = 0; Directory.Exists(directory); attempt++)
@@ -21,14 +21,16 @@ static class OwnDirectory
         }
     }
 
-    /// <summary>The user of what a name leads to; null when that cannot be seen.</summary>
+    /// <summary>The owner's uid, following symbolic links; null if the path cannot be examined.</summary>
     internal static unsafe uint? OwnerOf(string path)
     {
         var result = stackalloc byte[256];
         return Native.statx(Native.AT_FDCWD, path, 0, Native.STATX_UID, result) == 0 ? *(uint*)(result + 20) : null;
     }
 
-    /// <summary>The temporary directory is everybody's: a link, or another user's directory of the same name, is not looked into.</summary>
+    /// <summary>
+    /// Whether the path is owned by this user and is not a symbolic link. Any user can create names in the temporary directory.
+    /// </summary>
     internal static unsafe bool IsOurs(string directory)
     {
         var result = stackalloc byte[256];

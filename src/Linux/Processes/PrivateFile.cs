@@ -2,7 +2,7 @@ using System.Text;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>A file that only this process's user may read, in a directory that is his, too.</summary>
+/// <summary>Creates files, and where needed their directory, that only this process's user can read.</summary>
 static class PrivateFile
 {
     public const UnixFileMode Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>One process of this boot: a pid alone may belong to somebody else by now.</summary>
+/// <summary>Identifies a process within one boot by pid and start time, since pids are reused.</summary>
 /// <param name="StartTicks">Field 22 of /proc/PID/stat: clock ticks from boot to the process' start.</param>
 readonly record struct ProcessIdentity(int Pid, ulong StartTicks)
 {
@@ -15,7 +15,7 @@ readonly record struct ProcessIdentity(int Pid, ulong StartTicks)
         try
         {
             var stat = File.ReadAllText($"/proc/{pid}/stat");
-            // The command in parentheses may hold blanks and parentheses itself; nothing after the last one does.
+            // The command name in parentheses may itself contain spaces and parentheses, so parse from the last ')'.
             var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
             return fields[0] is "Z" or "X" ? null : new(pid, ulong.Parse(fields[19], CultureInfo.InvariantCulture));
         }
@@ -36,8 +36,8 @@ readonly record struct ProcessIdentity(int Pid, ulong StartTicks)
 
     public bool IsAlive => Of(Pid) == this;
 
-    /// <summary>Sends a signal to this very process and to no other, whatever happens to its pid meanwhile.</summary>
-    /// <param name="proof">Looked at once the process can no longer be mistaken; null: the identity is proof enough.</param>
+    /// <summary>Sends a signal through a pidfd, so that it cannot reach another process that has reused the pid.</summary>
+    /// <param name="proof">An optional further check of the pid, called once the pidfd is open.</param>
     /// <returns>False when it is gone, or <paramref name="proof"/> fails.</returns>
     public bool Signal(int signal, Func<int, bool>? proof = null)
     {
@@ -48,7 +48,7 @@ readonly record struct ProcessIdentity(int Pid, ulong StartTicks)
         }
         try
         {
-            // Looked at after the descriptor is held: from here on the pid cannot come to mean another process unnoticed.
+            // Check after opening the pidfd: if the identity still matches, the pidfd refers to this process.
             return IsAlive && proof?.Invoke(Pid) != false && Native.syscall(Native.PidfdSendSignal, descriptor, signal, 0, 0) == 0;
         }
         finally

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Linux.Processes;
 
 /// <summary>A group of this host whose members may open sockets of the node.</summary>
-/// <param name="option">Names the group; for people.</param>
+/// <param name="option">The option that specified the group, for error messages.</param>
 sealed class SocketGroup(string name, string option)
 {
     const UnixFileMode ForGroup = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
@@ -9,7 +9,7 @@ sealed class SocketGroup(string name, string option)
     /// <exception cref="Refusal">This host has no such group.</exception>
     uint Id => Groups.Find(name) ?? throw Refusal.Invalid($"group '{name}' does not exist on this host. Create it, or correct {option}.");
 
-    /// <exception cref="Refusal">As above.</exception>
+    /// <exception cref="Refusal">This host has no such group.</exception>
     /// <exception cref="UnauthorizedAccessException">The socket cannot be given to the group.</exception>
     public void AdmitTo(string socket)
     {
@@ -17,7 +17,7 @@ sealed class SocketGroup(string name, string option)
         File.SetUnixFileMode(socket, ForGroup);
     }
 
-    /// <summary>Lets the group reach what is in a directory, and nobody see what that is.</summary>
+    /// <summary>Lets the group traverse a directory, without granting permission to list it.</summary>
     public void AdmitThrough(string directory)
     {
         Give(directory);
@@ -25,7 +25,7 @@ sealed class SocketGroup(string name, string option)
         LetThrough(Path.GetDirectoryName(directory)!);
     }
 
-    /// <summary>Of a directory that holds nothing but sockets and directories of sockets.</summary>
+    /// <summary>Lets all users traverse a directory. It must contain only sockets and directories of sockets.</summary>
     public static void LetThrough(string directory) =>
         File.SetUnixFileMode(directory, File.GetUnixFileMode(directory) | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute);
 

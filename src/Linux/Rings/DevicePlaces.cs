@@ -1,7 +1,9 @@
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>Bounds what all rings together have in one device: a lease renewal waits behind that much, however many guests write.</summary>
-/// <remarks>First come, first served, so that small requests do not starve a large one. One that is larger than the bound is in the device alone.</remarks>
+/// <summary>Limits the I/O that all rings have in flight on one device, and thus how much guest I/O can delay a lease renewal.</summary>
+/// <remarks>
+/// Requests are admitted in order, so that small ones do not starve a large one. A request above the byte limit runs alone.
+/// </remarks>
 sealed class DevicePlaces(int requestsMax, long bytesMax)
 {
     readonly Lock guard = new();
@@ -9,7 +11,9 @@ sealed class DevicePlaces(int requestsMax, long bytesMax)
     int requests;
     long bytes;
 
-    /// <returns>Completes, on the thread that gives a place back, when the request has one.</returns>
+    /// <returns>
+    /// A task that completes when the request is admitted. After a wait, it completes on the thread that freed the capacity.
+    /// </returns>
     public Task TakeAsync(long lengthBytes)
     {
         lock (guard)

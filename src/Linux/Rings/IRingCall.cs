@@ -1,9 +1,9 @@
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>Who waits for a call of a <see cref="Ring"/>.</summary>
+/// <summary>Receives the completion of an operation submitted to a <see cref="Ring"/>.</summary>
 interface IRingCall
 {
-    /// <summary>On the ring's thread.</summary>
-    /// <param name="result">The kernel's: an errno is below 0.</param>
+    /// <summary>Called on the ring's thread.</summary>
+    /// <param name="result">The kernel's result; a negative errno on failure.</param>
     void Returned(int result);
 }

@@ -4,10 +4,10 @@ using static OvirtSpm.Linux.Rings.RingAbi;
 
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>A thread with an io_uring of its own. Whoever waits for a call of it goes on there, so a request wakes no other thread.</summary>
+/// <summary>A thread with its own io_uring. Continuations run on that thread, so a request wakes no other.</summary>
 /// <remarks>
-/// It is no synchronization context, on purpose. A held write begins a question to the SPM that other connections share; that
-/// must not depend on a thread that ends with one of them. What was continued elsewhere comes back by <see cref="TurnAsync"/>.
+/// It is deliberately not a synchronization context. A held write starts an extend request that other connections share, and that must not
+/// depend on a thread that exits with one connection. Code that continued elsewhere returns with <see cref="TurnAsync"/>.
 /// </remarks>
 sealed class Ring
 {
@@ -38,16 +38,16 @@ sealed class Ring
         }
     }
 
-    /// <summary>That of this thread, if it has one.</summary>
+    /// <summary>The calling thread's ring, if it has one.</summary>
     public static Ring? Current => current;
 
-    /// <summary>On the ring's thread: requests are in a device, or wait for a place there.</summary>
+    /// <summary>Whether device requests are in flight or waiting for admission. Ring thread only.</summary>
     public bool AwaitsDevice => deviceRequests > 0;
 
     /// <inheritdoc cref="RingQueues.IsModern"/>
     public bool IsModern => queues.IsModern;
 
-    /// <returns>Null where rings can be had.</returns>
+    /// <returns>Why io_uring is unavailable, or null if it works.</returns>
     public static string? WhyNot()
     {
         try
@@ -61,7 +61,7 @@ sealed class Ring
         }
     }
 
-    /// <param name="ended">Called when the ring is closed and the kernel has returned every call.</param>
+    /// <param name="ended">Called once the ring is closed and all its operations have completed.</param>
     /// <inheritdoc cref="RingQueues(bool)"/>
     public static Ring Start(Action ended, bool plain = false)
     {
@@ -91,8 +91,8 @@ sealed class Ring
         return started.Task.GetAwaiter().GetResult();
     }
 
-    /// <summary>On the ring's thread. Descriptor and memory must stay until the call has returned.</summary>
-    /// <returns>Names the call for <see cref="Cancel"/>.</returns>
+    /// <summary>Queues an operation. Its descriptor and memory must stay valid until it completes. Ring thread only.</summary>
+    /// <returns>The ticket for <see cref="Cancel"/>.</returns>
     public long Call(Submission call, IRingCall caller)
     {
         if (current != this)
@@ -104,28 +104,33 @@ sealed class Ring
         return call.Ticket;
     }
 
-    /// <summary>On the ring's thread: asks the kernel to return a call early.</summary>
+    /// <summary>Requests cancellation of an operation. Ring thread only.</summary>
     public void Cancel(long ticket) => queues.Add(new() { Code = IORING_OP_ASYNC_CANCEL, Address = ticket, Ticket = Ignored });
 
-    /// <summary>On the ring's thread, before it is busy for long: the device works meanwhile.</summary>
+    /// <summary>Submits the queued operations early, so that the device works while this thread is busy. Ring thread only.</summary>
     public void Submit() => queues.Submit();
 
-    /// <summary>On the ring's thread: it stays until <see cref="EndRequest"/>, also while the request only waits for a place in the device.</summary>
+    /// <summary>
+    /// Keeps the ring running until <see cref="EndRequest"/>, even while the request waits for admission. Ring thread only.
+    /// </summary>
     public void BeginRequest() => deviceRequests++;
 
     public void EndRequest() => deviceRequests--;
 
-    /// <summary>Goes on, on the ring's thread, behind the completions that are there.</summary>
-    /// <exception cref="ObjectDisposedException">The ring has ended.</exception>
+    /// <summary>Continues on the ring's thread, after the current batch of completions.</summary>
+    /// <exception cref="ObjectDisposedException">The ring's thread has exited.</exception>
     public Turn TurnAsync() => new(this);
 
-    /// <summary>On the ring's thread, for its one reader: goes on behind the completions that are there and the turns that they ask for.</summary>
+    /// <summary>
+    /// Runs an action after the current completions and all posted actions. Only one can be pending, so this is reserved for the socket's
+    /// reader. Ring thread only.
+    /// </summary>
     public void Defer(Action last) => deferred = last;
 
-    /// <summary>From any thread. The ring ends when nothing is under way.</summary>
+    /// <summary>Lets the ring's thread exit once nothing is in flight. Thread-safe.</summary>
     public void Close() => TryPost(() => isClosed = true);
 
-    /// <returns>False when the ring has ended.</returns>
+    /// <returns>False if the ring has shut down.</returns>
     public unsafe bool TryPost(Action turn)
     {
         lock (guard)
@@ -137,7 +142,7 @@ sealed class Ring
             turns.Enqueue(turn);
             if (sleeps)
             {
-                // Under the lock: the number of a descriptor that was closed may be a disk's.
+                // Write under the lock: once the eventfd is closed, its number may be reused for a disk.
                 sleeps = false;
                 var one = 1L;
                 Libc.write(alarm, (byte*)&one, sizeof(long));
@@ -169,7 +174,7 @@ sealed class Ring
         Libc.close(alarm);
     }
 
-    /// <returns>False when the ring has ended.</returns>
+    /// <returns>False if the ring has shut down.</returns>
     bool TakeTurns()
     {
         while (true)

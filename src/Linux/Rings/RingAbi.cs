@@ -18,7 +18,7 @@ static class RingAbi
     public const int EFD_NONBLOCK = 0x800, EFD_CLOEXEC = 0x80000;
     public const int MSG_NOSIGNAL = 0x4000, SHUT_RDWR = 2, F_DUPFD_CLOEXEC = 1030;
 
-    /// <summary><c>struct io_uring_params</c>; what ends with At is an offset into the shared memory.</summary>
+    /// <summary><c>struct io_uring_params</c>. Fields ending in At are offsets into the shared mapping.</summary>
     [StructLayout(LayoutKind.Explicit, Size = 120)]
     public struct Parameters
     {

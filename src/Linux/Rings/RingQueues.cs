@@ -3,7 +3,7 @@ using static OvirtSpm.Linux.Rings.RingAbi;
 
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>The two queues of one io_uring. Only the thread that made them may use them.</summary>
+/// <summary>The submission and completion queues of one io_uring. Only the thread that created them may use them.</summary>
 sealed unsafe class RingQueues : IDisposable
 {
     const int Entries = 128;
@@ -13,14 +13,14 @@ sealed unsafe class RingQueues : IDisposable
     readonly byte* shared;
     readonly Submission* submissions;
 
-    /// <param name="plain">Uses nothing that Linux 5.12 does not have.</param>
-    /// <exception cref="IOException">The kernel has no io_uring that will do, or refuses it.</exception>
+    /// <param name="plain">Use only the features of Linux 5.12.</param>
+    /// <exception cref="IOException">io_uring is missing, too old or disabled.</exception>
     public RingQueues(bool plain)
     {
-        // Completions are handled when this thread asks for them, and do not interrupt it. Such a ring cannot be polled on Linux 6.1.
+        // With DEFER_TASKRUN, completions do not interrupt this thread. Such a ring cannot be polled on Linux 6.1.
         descriptor = plain ? -1 : SetUp(IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN, IORING_FEAT_NO_IOWAIT, out layout);
         IsModern = descriptor >= 0;
-        // R25: only from 5.12 on are the kernel's workers threads of this process, which stop and die with it.
+        // R25: require Linux 5.12, from which io_uring's workers are threads of this process, and stop and die with it.
         descriptor = IsModern ? descriptor : SetUp(0, IORING_FEAT_NATIVE_WORKERS, out layout);
         if (descriptor < 0)
         {
@@ -43,7 +43,7 @@ sealed unsafe class RingQueues : IDisposable
         }
     }
 
-    /// <summary>Linux 6.15 or later: it can be told that a wait is not one for a disk, and that a socket is likely to be empty.</summary>
+    /// <summary>Whether the ring uses IORING_ENTER_NO_IOWAIT and IORING_RECVSEND_POLL_FIRST (Linux 6.15 or later).</summary>
     public bool IsModern { get; }
 
     nuint SharedBytes => Math.Max(layout.SubmissionOrderAt + (layout.Submissions * sizeof(uint)), layout.CompletionsAt + (layout.Completions * (uint)sizeof(Completion)));
@@ -52,7 +52,7 @@ sealed unsafe class RingQueues : IDisposable
 
     uint Unsubmitted => Word(layout.SubmissionTailAt) - Volatile.Read(ref Word(layout.SubmissionHeadAt));
 
-    /// <summary>The kernel gets it with the next <see cref="Submit"/> or <see cref="Wait"/>.</summary>
+    /// <summary>Queues an entry for the next <see cref="Submit"/> or <see cref="Wait"/>.</summary>
     public void Add(in Submission submission)
     {
         while (Unsubmitted == layout.Submissions)
@@ -86,7 +86,9 @@ sealed unsafe class RingQueues : IDisposable
     }
 
     /// <summary>Submits, and waits for a completion; a signal may end the wait earlier.</summary>
-    /// <param name="forDevice">Only then does the time count as iowait. Else a host with idle guests would look like one that waits for its disks.</param>
+    /// <param name="forDevice">
+    /// Account the wait as iowait. If every wait counted, a host with idle guests would appear to be waiting for its disks.
+    /// </param>
     public void Wait(bool forDevice)
     {
         if (forDevice || IsModern)
@@ -112,7 +114,7 @@ sealed unsafe class RingQueues : IDisposable
         Libc.close(descriptor);
     }
 
-    /// <returns>The descriptor, or an errno below 0.</returns>
+    /// <returns>The descriptor, or a negative errno.</returns>
     static int SetUp(uint flags, uint feature, out Parameters layout)
     {
         var asked = new Parameters { Flags = flags };
@@ -141,11 +143,11 @@ sealed unsafe class RingQueues : IDisposable
             case Errno.EINTR:
                 break;
             case Errno.EAGAIN or Errno.EBUSY or Errno.ENOMEM:
-                // The kernel is short of memory. What it did not take stays in the queue.
+                // The kernel is short of resources. Unsubmitted entries stay queued for the next call.
                 Thread.Sleep(1);
                 break;
             case var errno:
-                // R8: nobody could say any more when the writes have returned. The next life of the node waits for them (R7).
+                // R8: the writes in flight cannot be tracked after this, so abort. The restarted node waits for them (R7).
                 Environment.FailFast($"io_uring_enter failed: {Errno.Text(errno)}. Set \"ring\": false in the node's settings.");
                 break;
         }

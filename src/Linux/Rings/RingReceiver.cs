@@ -4,7 +4,10 @@ using System.Threading.Tasks.Sources;
 
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>The reading half of a <see cref="RingStream"/>: small reads out of one buffer, large ones straight to their place. Only for the ring's thread.</summary>
+/// <summary>
+/// The receiving half of a <see cref="RingStream"/>. Small reads are buffered; large ones go directly to the caller's memory. Ring thread
+/// only.
+/// </summary>
 sealed class RingReceiver(Ring ring, int descriptor) : IValueTaskSource<int>, IRingCall
 {
     readonly byte[] incoming = GC.AllocateUninitializedArray<byte>(RingStream.BufferBytes, pinned: true);
@@ -14,10 +17,10 @@ sealed class RingReceiver(Ring ring, int descriptor) : IValueTaskSource<int>, IR
     long ticket;
     int result;
 
-    /// <summary>The last call got less than it asked for.</summary>
+    /// <summary>The last receive was short, so the socket is probably empty.</summary>
     bool isEmptied;
 
-    /// <summary>Stays from one read to the next: all reads of a connection have the same token.</summary>
+    /// <summary>Kept across reads, because all reads of a connection use the same token.</summary>
     CancellationTokenRegistration watch;
     CancellationToken watched;
 
@@ -46,7 +49,7 @@ sealed class RingReceiver(Ring ring, int descriptor) : IValueTaskSource<int>, IR
             new()
             {
                 Code = RingAbi.IORING_OP_RECV, Descriptor = descriptor, Address = (long)pinned.Pointer, LengthBytes = AskedBytes,
-                // The device gets its request only after a try in vain would have ended.
+                // Skip the receive attempt on a socket that is probably empty; it would delay the submission of device I/O.
                 Hints = isEmptied && ring.IsModern ? RingAbi.IORING_RECVSEND_POLL_FIRST : default,
             },
             this);
@@ -60,7 +63,9 @@ sealed class RingReceiver(Ring ring, int descriptor) : IValueTaskSource<int>, IR
     void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         read.OnCompleted(continuation, state, token, flags);
 
-    /// <summary>Answers first: the client makes its next requests while these are begun.</summary>
+    /// <summary>
+    /// Defers delivery so that replies are sent first, and the client can prepare more requests while these are submitted.
+    /// </summary>
     void IRingCall.Returned(int returned)
     {
         (result, isEmptied) = (returned, returned < AskedBytes);

@@ -2,13 +2,13 @@ using static OvirtSpm.Linux.Rings.RingAbi;
 
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>A <see cref="DeviceRequest"/> by a ring, as <see cref="DeviceCalls"/> does it by blocking.</summary>
-/// <param name="finish">Called once, when the kernel has returned the request: with what went wrong, or null.</param>
+/// <summary>Executes a <see cref="DeviceRequest"/> through an io_uring; <see cref="DeviceCalls"/> is the blocking equivalent.</summary>
+/// <param name="finish">Called once when the request has completed, with the error or null.</param>
 sealed class RingRequest(Ring ring, DevicePlaces places, int descriptor, DirectBlockDevice device, DeviceRequest request, Action<DeviceRequest, Exception?> finish) : IRingCall
 {
     public static bool Knows(DeviceVerb verb) => verb is DeviceVerb.Read or DeviceVerb.Write or DeviceVerb.WriteDurable or DeviceVerb.Flush;
 
-    /// <summary>On the ring's thread.</summary>
+    /// <summary>Must be called on the ring's thread.</summary>
     public void Begin()
     {
         ring.BeginRequest();
@@ -48,7 +48,9 @@ sealed class RingRequest(Ring ring, DevicePlaces places, int descriptor, DirectB
         }
     }
 
-    /// <summary>What was done in part, or cannot be done without blocking. Nobody has been answered, so all of it may be done again.</summary>
+    /// <summary>
+    /// Repeats a short, interrupted or unsupported request in full as a blocking call. That is safe because it is unacknowledged.
+    /// </summary>
     void Repeat()
     {
         try
@@ -57,7 +59,7 @@ sealed class RingRequest(Ring ring, DevicePlaces places, int descriptor, DirectB
         }
         catch (OutOfMemoryException)
         {
-            // This process may have no more threads.
+            // The process has reached its thread limit.
             End(DeviceCalls.Failure(device.Path, request, Errno.EAGAIN));
         }
     }

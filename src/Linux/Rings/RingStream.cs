@@ -4,13 +4,13 @@ using static OvirtSpm.Linux.Rings.RingAbi;
 
 namespace OvirtSpm.Linux.Rings;
 
-/// <summary>A connection with a <see cref="Ring"/> of its own. Whoever reads it goes on, on that ring's thread.</summary>
+/// <summary>A socket stream with its own <see cref="Ring"/>. After a read, the caller continues on that ring's thread.</summary>
 /// <remarks>One reader and one writer at a time, from any thread. Small writes are gathered, and sent before the thread waits again.</remarks>
 sealed class RingStream : Stream
 {
     public const int BufferBytes = 72 << 10;
 
-    /// <summary>From here on a copy costs more than a call of its own.</summary>
+    /// <summary>From this size on, a separate system call is cheaper than copying through the buffer.</summary>
     public const int LargeBytes = 33 << 10;
 
     readonly Ring ring;
@@ -19,13 +19,13 @@ sealed class RingStream : Stream
     readonly byte[] outgoing = new byte[BufferBytes];
     int gatheredBytes, sentBytes, disposed;
 
-    /// <summary>Of what was gathered. Once it has failed it stays, and every later write fails.</summary>
+    /// <summary>The send of the gathered bytes. A failed task is kept, so that every later write fails.</summary>
     Task sending = Task.CompletedTask;
 
     /// <inheritdoc cref="RingQueues(bool)"/>
     public unsafe RingStream(Socket socket, bool plain = false)
     {
-        // A number of its own until the ring has ended: the socket's may be another guest's while an answer is still on its way.
+        // Keep a duplicate until the ring exits: the socket's own descriptor could be reused for another guest while a reply is pending.
         descriptor = Libc.fcntl((int)socket.SafeHandle.DangerousGetHandle(), F_DUPFD_CLOEXEC, null);
         if (descriptor < 0)
         {
@@ -79,7 +79,7 @@ sealed class RingStream : Stream
     {
         if (Interlocked.Exchange(ref disposed, 1) == 0)
         {
-            // Ends what waits for the client, and tells the client at once: the ring may stay for long with a device that hangs.
+            // Abort pending socket operations and disconnect the client at once, because a hung device can keep the ring alive for long.
             Libc.shutdown(descriptor, SHUT_RDWR);
             ring.Close();
         }
@@ -116,7 +116,7 @@ sealed class RingStream : Stream
             return false;
         }
         gatheredBytes += bytes.Length;
-        // With nothing in the device no other answer will join this one.
+        // With no device I/O in flight, there is no further reply to batch with, so send at once.
         if (sending.IsCompleted && (ring.AwaitsDevice || !TrySendGathered()))
         {
             sending = SendGatheredAsync();
@@ -144,7 +144,7 @@ sealed class RingStream : Stream
         return true;
     }
 
-    /// <returns>As much as the socket has room for.</returns>
+    /// <returns>The number of bytes that the socket accepted without blocking.</returns>
     unsafe int Send(ReadOnlySpan<byte> bytes)
     {
         fixed (byte* start = bytes)
@@ -152,7 +152,7 @@ sealed class RingStream : Stream
             var count = (int)Libc.send(descriptor, start, (nuint)bytes.Length, Libc.MSG_DONTWAIT | MSG_NOSIGNAL);
             if (count < 0 && Marshal.GetLastPInvokeError() is var errno and not (Errno.EAGAIN or Errno.EINTR))
             {
-                // Whoever wrote these bytes may have gone on. No answer must follow the gap, and the client must not wait for them.
+                // The writer may already have seen success. Disconnect, so that no reply follows the gap and the client stops waiting.
                 Libc.shutdown(descriptor, SHUT_RDWR);
                 throw Failure(errno);
             }

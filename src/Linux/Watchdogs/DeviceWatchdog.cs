@@ -3,11 +3,11 @@ using OvirtSpm.Leases;
 
 namespace OvirtSpm.Linux.Watchdogs;
 
-/// <summary>A watchdog device that this node feeds itself, from a thread that waits for nothing else.</summary>
+/// <summary>A watchdog device that this node feeds from a dedicated thread.</summary>
 /// <remarks>
-/// R21: it is fed only while the deadline holds, so it fires at most its timeout after the deadline. Between being fed and disarmed it is
-/// open; a node that is killed meanwhile leaves it running, and the next life of the node disarms it when R7 has shown that every write
-/// of the former one has returned. If none comes in time, or a write hangs, the machine is reset.
+/// R21: the device is fed only until the deadline, so it fires at most its timeout after that. A node that is killed while it is armed
+/// leaves it running. The restarted node disarms it once the lock of R7 shows that all earlier writes have completed. If the node does not
+/// restart in time, or a write hangs, the machine is reset.
 /// </remarks>
 public sealed class DeviceWatchdog : IWatchdog, IDisposable
 {
@@ -69,7 +69,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 {
                     problem = $"the watchdog cannot be used: {failed.Message}";
                 }
-                // Open, it counts down: closed in any other way it would reset this machine although the node only refused to start.
+                // Opening started the countdown. Without the magic close, even a rejected device would reset the machine.
                 file.MagicClose();
                 return problem;
             }
@@ -88,7 +88,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
             {
                 if (fedUntil is null)
                 {
-                    // Again: nowayout can be switched on while the machine runs.
+                    // Check again, because nowayout can be enabled at run time.
                     if (WhyNeverOpened() is { } unstoppable)
                     {
                         return unstoppable;
@@ -108,7 +108,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
             }
             catch (IOException failed)
             {
-                // Left as it is: a device that runs and cannot be fed resets the machine, which is what it is for.
+                // Do not disarm: a running watchdog that cannot be fed is supposed to reset the machine.
                 log.Fail($"the watchdog was not fed: {failed.Message}");
                 return failed.Message;
             }
@@ -145,7 +145,9 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         }
     }
 
-    /// <summary>A node opens the device at its start and lets go of it after each term: either would reset the machine with all its guests.</summary>
+    /// <summary>
+    /// Rejects a nowayout device. The node closes the device at startup and after each term, which would reset the machine.
+    /// </summary>
     string? WhyNeverOpened() => file.IsUnstoppable
         ? $"{file.Path} cannot be stopped once opened (nowayout): this host would be reset after each start of the node and whenever "
             + "it leaves the SPM role. Load the device's driver with nowayout=0 (options DRIVER nowayout=0 in /etc/modprobe.d), "
@@ -171,7 +173,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         return null;
     }
 
-    /// <summary>Whoever is reset wants to know why. Within the timeout, so it changes nothing of when the machine is gone at the latest.</summary>
+    /// <summary>Has the kernel warn before a reset, so that the operator can see its cause. This does not delay the reset.</summary>
     void SetPretimeout()
     {
         if (!hasPretimeout)
@@ -189,7 +191,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         }
     }
 
-    /// <summary>The deadline first, then the device: what is fed at the deadline fires a timeout after it, no later.</summary>
+    /// <summary>Feeds the device only before the deadline, so that it fires at most one timeout after the deadline.</summary>
     void FeedIfInTime()
     {
         if (bootClock.GetElapsedTime(0) < fedUntil)
@@ -209,7 +211,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 {
                     return;
                 }
-                // Four times in its own timeout, so that one late turn of this thread costs nothing.
+                // Feed four times per timeout, so that one late wakeup is harmless.
                 wait = fedUntil is null ? Timeout.InfiniteTimeSpan : timeout / 4;
             }
             changed.WaitOne(wait);

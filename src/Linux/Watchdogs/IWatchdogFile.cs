@@ -1,29 +1,31 @@
 namespace OvirtSpm.Linux.Watchdogs;
 
-/// <summary>A watchdog device of the kernel, as its calls are; one test replaces them.</summary>
-/// <remarks>Opening starts it. Closing without the magic byte leaves it running: whoever dies with it open has the machine reset.</remarks>
-/// <exception cref="IOException">The call failed; the message says which and why.</exception>
+/// <summary>The system calls on a kernel watchdog device, as an interface that tests can replace.</summary>
+/// <remarks>Opening the device starts it. Closing it without the magic byte, as when the process dies, leaves it running.</remarks>
+/// <exception cref="IOException">A system call failed.</exception>
 public interface IWatchdogFile
 {
     string Path { get; }
 
-    /// <summary>Once opened, it cannot be stopped: every way of letting go of it resets the machine.</summary>
-    /// <remarks>Asked without opening it. The magic close succeeds there, too, and only the kernel's log tells. False when the kernel does not say.</remarks>
+    /// <summary>Whether nowayout is set: once the device is opened, any close leads to a reset.</summary>
+    /// <remarks>
+    /// Determined without opening the device, since a magic close appears to succeed even then. False if sysfs does not report it.
+    /// </remarks>
     bool IsUnstoppable { get; }
 
     void Open();
 
-    /// <summary>What it can do (WDIOF_*), and its name.</summary>
+    /// <summary>Returns the device's capabilities (WDIOF_*) and name.</summary>
     (uint Options, string Identity) Support();
 
-    /// <returns>What it took: drivers round.</returns>
+    /// <returns>The timeout in effect, which the driver may have rounded.</returns>
     TimeSpan SetTimeout(TimeSpan timeout);
 
-    /// <summary>So long before it fires the kernel says so, as its governor is set: in the log, or with a panic and its dump.</summary>
+    /// <summary>Sets how long before the reset the kernel's pretimeout governor logs a warning or panics.</summary>
     void SetPretimeout(TimeSpan before);
 
     void KeepAlive();
 
-    /// <summary>Stops it.</summary>
+    /// <summary>Stops and closes the device.</summary>
     void MagicClose();
 }

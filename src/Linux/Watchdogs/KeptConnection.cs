@@ -22,15 +22,15 @@ public sealed class KeptConnection(string directory, string name, ILogger log)
         Try(() => keeper.Start((int)socket.Handle));
     }
 
-    /// <summary>Ends the connection, whichever processes still have it open.</summary>
+    /// <summary>Shuts the connection down, even if other processes still have it open.</summary>
     public void Close(Socket socket)
     {
         _ = Libc.shutdown((int)socket.Handle, SHUT_RDWR);
         Forget();
     }
 
-    /// <summary>Disarms and ends the connection of a crashed node. The caller holds the lock of R7.</summary>
-    /// <returns>False if there was one and it is lost.</returns>
+    /// <summary>Disarms and closes the connection left by a crashed node. The caller must hold the lock of R7.</summary>
+    /// <returns>False if a connection was left but cannot be retrieved.</returns>
     public bool Recover(Action<Socket> disarm)
     {
         var (descriptors, wasKept) = (DescriptorStore.Take(name), false);

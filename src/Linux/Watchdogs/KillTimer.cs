@@ -5,8 +5,8 @@ namespace OvirtSpm.Linux.Watchdogs;
 
 /// <summary>A timer of the kernel that sends SIGKILL to this process.</summary>
 /// <remarks>
-/// On CLOCK_BOOTTIME, absolute: it counts suspend like the deadline itself. SIGKILL needs no cooperation: it ends a process that is
-/// stopped, and one whose threads all wait. A thread in an uninterruptible I/O ends when the I/O returns, and does nothing more.
+/// The timer is absolute on CLOCK_BOOTTIME, so it counts suspend, like the deadline. SIGKILL also kills a stopped or blocked process. A
+/// thread in uninterruptible I/O exits when the I/O completes, without running further code.
 /// </remarks>
 public sealed unsafe class KillTimer : IKillTimer, IDisposable
 {
@@ -28,7 +28,7 @@ public sealed unsafe class KillTimer : IKillTimer, IDisposable
 
     public void Arm(TimeSpan at)
     {
-        // A time of zero would disarm it; one that has passed fires at once, which is meant.
+        // Zero would disarm the timer. A time in the past fires immediately, as intended.
         var nanoseconds = Math.Max(1, at.Ticks * 100);
         Set(new TimerSetting { Value = new TimeSpec { Seconds = nanoseconds / 1_000_000_000, Nanoseconds = nanoseconds % 1_000_000_000 } });
     }

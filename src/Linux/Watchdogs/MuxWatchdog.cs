@@ -28,7 +28,7 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
     Socket? client;
     ITimer? timer;
 
-    /// <summary>Without it, a crash while the watchdog is armed resets the host.</summary>
+    /// <summary>If null, a crash while the watchdog is armed resets the host.</summary>
     public KeptConnection? Kept { get; init; }
 
     public bool IsUnsafe => false;

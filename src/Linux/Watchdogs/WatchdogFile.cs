@@ -8,10 +8,12 @@ namespace OvirtSpm.Linux.Watchdogs;
 /// Source: the kernel's Documentation/watchdog/watchdog-api.rst and Documentation/ABI/testing/sysfs-class-watchdog; numbers checked by
 /// LibcAbiTests.
 /// </remarks>
-/// <param name="sysfs">Where the kernel describes its watchdogs.</param>
+/// <param name="sysfs">The sysfs directory of the watchdog class.</param>
 public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/watchdog") : IWatchdogFile
 {
-    /// <summary>Of <c>/dev/watchdog</c>, a second name of <c>watchdog0</c> that has no description of its own.</summary>
+    /// <summary>
+    /// The device number of <c>/dev/watchdog</c>, an alias of <c>watchdog0</c> without its own entry in the watchdog class.
+    /// </summary>
     public const string FirstWatchdog = "10:130";
 
     int descriptor = -1;
@@ -49,7 +51,7 @@ public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/
     {
         var seconds = (int)timeout.TotalSeconds;
         Call(Libc.WDIOC_SETTIMEOUT, "WDIOC_SETTIMEOUT", &seconds);
-        // What it says it took and what it says it has should agree; drivers that do not round there round here.
+        // Some drivers report the rounded timeout only when it is read back, so use the larger value.
         var has = seconds;
         Call(Libc.WDIOC_GETTIMEOUT, "WDIOC_GETTIMEOUT", &has);
         return TimeSpan.FromSeconds(Math.Max(seconds, has));
@@ -80,10 +82,10 @@ public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/
         }
     }
 
-    /// <param name="number"><c>MAJOR:MINOR</c>: a link or a name of udev's may lead to the device.</param>
+    /// <param name="number">The device as <c>MAJOR:MINOR</c>, since its path may be a symbolic link or a udev name.</param>
     public static bool HasNoWayOut(string sysfs, string number) => Attribute(sysfs, number, "nowayout") == "1";
 
-    /// <summary>A program has opened it, and only one can.</summary>
+    /// <summary>Whether a program has started the watchdog. Only one program can have it open.</summary>
     public static bool IsActive(string number, string sysfs = "/sys/class/watchdog") => Attribute(sysfs, number, "state") == "active";
 
     static string? Attribute(string sysfs, string number, string name)

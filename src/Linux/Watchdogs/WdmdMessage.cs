@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.Linux.Watchdogs;
 
-/// <summary>One message of wdmd's socket, either way.</summary>
+/// <summary>A request or reply on wdmd's socket.</summary>
 /// <remarks>
 /// 176 bytes, the machine's byte order (little-endian here).
 /// <code>
@@ -23,7 +23,9 @@ internal static class WdmdMessage
     public const uint Live = 4;
     public const uint Status = 5;
 
-    /// <summary>Open the device and feed it, with this fire timeout. 3.8.5 has it open for as long as it runs, and passes over this.</summary>
+    /// <summary>
+    /// Requests that wdmd open and feed the device with the given fire timeout. wdmd 3.8.5 always has it open, and ignores this.
+    /// </summary>
     public const uint Open = 7;
 
     public static byte[] Of(uint command, ulong renewedAt = 0, ulong expiresAt = 0, string name = "", TimeSpan fireTimeout = default)
@@ -33,7 +35,7 @@ internal static class WdmdMessage
         BinaryPrimitives.WriteUInt32LittleEndian(message.AsSpan(20), (uint)fireTimeout.TotalSeconds);
         BinaryPrimitives.WriteUInt64LittleEndian(message.AsSpan(32), renewedAt);
         BinaryPrimitives.WriteUInt64LittleEndian(message.AsSpan(40), expiresAt);
-        // One byte less than fits: wdmd prints it as a C string.
+        // Leave room for a terminator, because wdmd prints the name as a C string.
         Encoding.UTF8.GetBytes(name, message.AsSpan(48, NameBytes - 1));
         return message;
     }

@@ -6,13 +6,13 @@ namespace OvirtSpm.Linux.Watchdogs;
 
 /// <summary>The machine's watchdog through the daemon wdmd, which shares it with sanlock and others.</summary>
 /// <remarks>
-/// wdmd feeds the device as long as no client's expiry time has passed, and the device fires its fire timeout after it was fed last.
-/// Up to 3.8.5 it has the device open from its start, with 60 s. Later ones open it when the first client asks, with the time that one asks
-/// for, and close it after the last client: one that only holds on is guarded by nothing. So the device is asked for, and believed in only
-/// when wdmd says that it was fed just now.
-/// A client that disconnects while armed keeps its expiry time, and no other connection can clear it: see <see cref="KeptConnection"/>.
+/// wdmd feeds the device while no client's expiry time has passed; the device fires one fire timeout after the last feed. Up to 3.8.5, wdmd
+/// opens the device at startup with a 60 s timeout. Later versions open it only at a client's request, with that client's timeout, and
+/// close it after the last client, so merely registering gives no protection. This class therefore requests the device, and trusts it only
+/// if wdmd reports a recent feed. A client that disconnects while armed keeps its expiry time, and no other connection can clear it: see
+/// <see cref="KeptConnection"/>.
 /// </remarks>
-/// <param name="name">As wdmd's own log shows it.</param>
+/// <param name="name">The client name shown in wdmd's log.</param>
 public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bootClock, ILogger log) : IWatchdog, IDisposable
 {
     public const string DefaultSocket = "/run/wdmd/wdmd.sock";
@@ -24,7 +24,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
     Socket? held;
     TimeSpan resetBy;
 
-    /// <summary>Without it, a crash while the watchdog is armed resets the host.</summary>
+    /// <summary>If null, a crash while the watchdog is armed resets the host.</summary>
     public KeptConnection? Kept { get; init; }
 
     public bool IsUnsafe => false;
@@ -58,10 +58,10 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             try
             {
-                // Closed again at once: wdmd closes the device, too, if nobody else needs it.
+                // A temporary connection. When it closes, wdmd closes the device unless another client needs it.
                 using var daemon = Connect();
-                // Fed at some time is enough here: where wdmd stopped because of a client that died, this machine is about to be reset, and its guests
-                // are served until then.
+                // Any past feed is enough here. If wdmd stopped feeding because a client died, the machine is about to be reset, and the
+                // node should serve its guests until then.
                 return OpenDevice(daemon, timing, fedWithin: TimeSpan.MaxValue);
             }
             catch (SocketException failed)
@@ -85,7 +85,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             catch (SocketException failed)
             {
-                // Another wdmd knows nothing of this client, and may have stopped the device when it started.
+                // A restarted wdmd does not know this client, and may have stopped the device.
                 log.Warn($"the connection to wdmd was lost: {failed.Message}. Reconnecting");
                 Kept?.Close(held!);
                 held!.Dispose();
@@ -154,7 +154,9 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         }
     }
 
-    /// <summary>R26: wdmd counts on CLOCK_MONOTONIC. Rounded down, so that it never feeds beyond our deadline.</summary>
+    /// <summary>
+    /// R26: sends the expiry in CLOCK_MONOTONIC, wdmd's clock. It is rounded down, so that wdmd never feeds past our deadline.
+    /// </summary>
     void Tell(Socket daemon, TimeSpan expiresAt)
     {
         var now = BootTimeProvider.Monotonic();
@@ -162,11 +164,11 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         daemon.Send(WdmdMessage.Of(WdmdMessage.Live, (ulong)now.TotalSeconds, (ulong)Math.Max(1, (now + left).TotalSeconds)));
     }
 
-    /// <returns>Why this host is not reset in time; null when the device is open, is fed, and fits.</returns>
+    /// <returns>Why wdmd cannot protect this host; null if the device is open, is being fed, and has a suitable timeout.</returns>
     static string? OpenDevice(Socket daemon, LeaseTiming timing, TimeSpan fedWithin)
     {
         daemon.Send(WdmdMessage.Of(WdmdMessage.Open, fireTimeout: timing.WatchdogTimeout));
-        // Asked for at once: 3.8.5 answers this one only, and the order of the answers tells which wdmd it is without waiting.
+        // Send Status without waiting: 3.8.5 does not answer Open, so the first reply reveals the version without a timeout.
         daemon.Send(WdmdMessage.Of(WdmdMessage.Status));
         var answer = Receive(daemon);
         var isRefused = false;
@@ -176,7 +178,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             answer = Receive(daemon);
         }
         var (fires, tests) = (WdmdMessage.FireTimeout(answer), WdmdMessage.TestInterval(answer));
-        // It stops feeding when the expiry is nearer than its next test: one renewal that fails must not bring it there.
+        // wdmd stops feeding once the expiry is within one test interval. A single failed renewal must not trigger that.
         var leftAfterOneFailure = timing.Expiry - 2 * (timing.RenewalInterval + LeaseTiming.RenewalPause);
         if (leftAfterOneFailure <= tests)
         {
