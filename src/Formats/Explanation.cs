@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Formats;
 
-/// <summary>Reasons in words: why something is not believed, and what to do. The caller adds which sector, slot or tag it is about.</summary>
+/// <summary>Explains parse errors and their remedies. The caller adds the sector, slot or tag concerned.</summary>
 public static class Explanation
 {
     public static string Of(RecordError error) => error switch

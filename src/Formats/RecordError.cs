@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats;
 
-/// <summary>Why a record of ours is not believed. Each is a distinct fact about the bytes.</summary>
+/// <summary>Why one of ovirt-spm's own on-disk records was rejected.</summary>
 public enum RecordError
 {
     None,
@@ -11,7 +11,7 @@ public enum RecordError
     /// <summary>All bytes zero: never written, or wiped.</summary>
     Empty,
 
-    /// <summary>Something else lies here.</summary>
+    /// <summary>The sector contains other data.</summary>
     WrongMagic,
 
     /// <summary>The right kind of record, damaged or torn.</summary>
@@ -23,15 +23,15 @@ public enum RecordError
     /// <summary>The superblock demands a feature this program does not know. Upgrade this host.</summary>
     UnknownFeature,
 
-    /// <summary>A good record of another pool: the wrong LUN, a copy of one, or a sector that was written to the wrong disk.</summary>
+    /// <summary>A valid record of another pool: the wrong LUN, a copy of one, or a write to the wrong disk.</summary>
     OtherPool,
 
-    /// <summary>A good record that belongs elsewhere: another host id, another part, another slot. A write went astray.</summary>
+    /// <summary>A valid record for another location, such as another host id, map part or journal position.</summary>
     OtherPlace,
 
     /// <summary>Formatted for another sector size than the device has.</summary>
     OtherSectorSize,
 
-    /// <summary>The checksum agrees, yet a value is impossible: a fault of the program that wrote it.</summary>
+    /// <summary>The checksum matches but a value is invalid, which points to a bug in the writer.</summary>
     BadField,
 }

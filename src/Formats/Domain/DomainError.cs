@@ -1,11 +1,11 @@
 namespace OvirtSpm.Formats.Domain;
 
-/// <summary>Why a volume group's tags are not believed to describe a domain.</summary>
+/// <summary>Why a domain's metadata was rejected.</summary>
 public enum DomainError
 {
     None,
 
-    /// <summary>No <c>MDT_</c> tag at all: not a domain, or one whose creation had not come that far.</summary>
+    /// <summary>There is no <c>MDT_</c> tag: this is not a domain, or its creation did not get that far.</summary>
     NoMetadata,
 
     /// <summary>A tag cannot be decoded.</summary>
@@ -16,10 +16,10 @@ public enum DomainError
 
     MissingKey,
 
-    /// <summary>A value is not of its kind: not a number, not a UUID, out of range.</summary>
+    /// <summary>A value is malformed or out of range.</summary>
     BadValue,
 
-    /// <summary>The checksum over all keys does not agree: somebody changed a tag by hand, or some tags are lost.</summary>
+    /// <summary>The checksum does not match, because a tag was edited manually or lost.</summary>
     WrongChecksum,
 
     /// <summary>Neither version 5 nor 4. Older ones are to be upgraded by oVirt first.</summary>

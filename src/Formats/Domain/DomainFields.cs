@@ -54,7 +54,9 @@ internal sealed class DomainFields(SortedDictionary<string, string> pairs)
         return default;
     }
 
-    /// <summary>Empty or absent when unattached. A list of several pools belongs to domains kinds that block storage never had.</summary>
+    /// <summary>
+    /// Returns null for an unattached domain, whose value is empty or absent. A list of pools is invalid: block domains never have one.
+    /// </summary>
     public Guid? Pool(string key) => TextOr(key, "") is "" ? null : Uuid(key);
 
     public EquatableList<PhysicalVolumeEntry> PhysicalVolumes(out HashSet<string> used)

@@ -1,26 +1,28 @@
 namespace OvirtSpm.Formats.Domain;
 
-/// <summary>The numbers an oVirt V5 block domain is built from. Bytes unless the name says otherwise.</summary>
+/// <summary>The constants of an oVirt V5 block domain.</summary>
 public static class DomainLimits
 {
     public const int Version = 5;
 
-    /// <summary>The oldest version whose slots are read here. Nothing of it is written: oVirt upgrades such a domain in place.</summary>
+    /// <summary>The oldest version that can be read. It is never written; oVirt can upgrade such a domain in place.</summary>
     public const int OldestReadVersion = 4;
 
     /// <summary>Fixed at vgcreate; every size of a volume is a multiple of it.</summary>
     public const long ExtentBytes = 128L << 20;
 
-    /// <summary>The smallest LUN that oVirt accepts: 77 extents remain of it.</summary>
+    /// <summary>The smallest LUN that oVirt accepts, which yields 77 extents.</summary>
     public const long SmallestLunBytes = 10L << 30;
 
     /// <summary>The size of each of the two metadata areas of the first physical volume.</summary>
     public const long MetadataAreaBytes = 128L << 20;
 
-    /// <summary>oVirt's most physical volumes of a domain.</summary>
+    /// <summary>oVirt's limit on the physical volumes in a domain.</summary>
     public const int MaximumDevices = 10;
 
-    /// <summary>Distance between leases. The only one that fits all special volumes; on 4096-byte sectors it limits a domain to 250 hosts.</summary>
+    /// <summary>
+    /// The size of a lease area. No other size fits all special volumes; with 4096-byte sectors it limits a domain to 250 hosts.
+    /// </summary>
     public const long AlignmentBytes = 1L << 20;
 
     /// <summary>Lease slots 0..99 of <c>leases</c> are not for volumes; slot 1 is the SPM's.</summary>

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Domain;
 
-/// <summary>What the <c>MDT_</c> tags of a block domain say, or the metadata file of one on files: version 5, or 4 where it is only read.</summary>
+/// <summary>
+/// A domain's metadata: the <c>MDT_</c> tags of a block domain, or the metadata file of a file domain. Version 4 is read-only.
+/// </summary>
 /// <remarks>
 /// Keys written: VERSION, SDUUID, TYPE, CLASS, ROLE, DESCRIPTION, POOL_UUID, LOCKPOLICY, LOCKRENEWALINTERVALSEC, LEASETIMESEC,
 /// IOOPTIMEOUTSEC, LEASERETRIES, VGUUID, PV0…, ALIGNMENT, BLOCK_SIZE and the checksum. A key this type does not know survives in <see cref="Others"/>.
@@ -16,7 +18,7 @@ public sealed record DomainMetadata
 
     public required Guid Domain { get; init; }
 
-    /// <summary>FCP or ISCSI; NFS, POSIXFS or LOCALFS for one on files.</summary>
+    /// <summary>FCP or ISCSI; NFS, POSIXFS or LOCALFS for a file domain.</summary>
     public string Type { get; init; } = "FCP";
 
     /// <summary>Data, Iso or Backup.</summary>
@@ -30,7 +32,7 @@ public sealed record DomainMetadata
     /// <summary>The pool the domain is attached to; null when it is attached to none.</summary>
     public Guid? Pool { get; init; }
 
-    /// <summary>The volume group's LVM uuid, with hyphens; empty for a domain on files.</summary>
+    /// <summary>The volume group's LVM UUID, with hyphens; empty for a file domain.</summary>
     public required string VolumeGroupUuid { get; init; }
 
     public EquatableList<PhysicalVolumeEntry> PhysicalVolumes { get; init; } = [];
@@ -50,10 +52,10 @@ public sealed record DomainMetadata
 
     public int LeaseRetries { get; init; } = 3;
 
-    /// <summary>Keys unknown here, with their values; they are given back unchanged.</summary>
+    /// <summary>Unknown keys and their values, which are written back unchanged.</summary>
     public EquatableList<KeyValuePair<string, string>> Others { get; init; } = [];
 
-    /// <returns>Why this cannot be written, for people; null when it can. Ask before <see cref="ToTags"/>.</returns>
+    /// <returns>Why this metadata cannot be written, or null if it can. Check it before calling <see cref="ToTags"/>.</returns>
     public string? Problem() =>
         Description.Length > DomainLimits.MaximumDescriptionCharacters
             ? $"the description has {Description.Length} characters, but at most {DomainLimits.MaximumDescriptionCharacters} are " +
@@ -65,18 +67,18 @@ public sealed record DomainMetadata
             ? $"the name '{wrong.Guid}' or uuid of a physical volume is empty or contains a comma"
         : null;
 
-    /// <returns>Every tag of the description, the checksum's included, sorted by key. The state tag is not among them.</returns>
+    /// <returns>The <c>MDT_</c> tags sorted by key, followed by the checksum tag. The state tag is not included.</returns>
     public ImmutableArray<string> ToTags() => DomainMetadataText.ToTags(this);
 
-    /// <summary>The same as a domain on files has it: <c>KEY=VALUE</c> lines, the checksum last.</summary>
+    /// <summary>Formats the metadata for a file domain: <c>KEY=VALUE</c> lines, with the checksum last.</summary>
     public string ToLines() => DomainMetadataText.ToLines(this);
 
-    /// <param name="lines">Of the file <c>dom_md/metadata</c>.</param>
+    /// <param name="lines">The lines of <c>dom_md/metadata</c>.</param>
     /// <inheritdoc cref="TryParse(IEnumerable{string}, out DomainMetadata?, out string)"/>
     public static DomainError TryParseLines(IEnumerable<string> lines, out DomainMetadata? metadata, out string where) =>
         DomainMetadataText.TryParseLines(lines, out metadata, out where);
 
-    /// <param name="tags">All tags of the volume group; those that do not begin with <c>MDT_</c> are passed over.</param>
+    /// <param name="tags">All tags of the volume group. Those without the <c>MDT_</c> prefix are ignored.</param>
     /// <param name="metadata">Null unless the result is <see cref="DomainError.None"/>.</param>
     /// <param name="where">The key or tag the error is about.</param>
     public static DomainError TryParse(IEnumerable<string> tags, out DomainMetadata? metadata, out string where) =>

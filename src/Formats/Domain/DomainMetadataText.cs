@@ -22,7 +22,7 @@ internal static class DomainMetadataText
         return [.. pairs.Select(pair => DomainTag.Of(pair.Key, pair.Value)), DomainTag.Of(ChecksumKey, Checksum(pairs))];
     }
 
-    /// <summary>As a domain on files has it.</summary>
+    /// <summary>Formats the metadata file of a file domain.</summary>
     public static string ToLines(DomainMetadata metadata)
     {
         var pairs = ToPairs(metadata);
@@ -77,7 +77,7 @@ internal static class DomainMetadataText
         return error != DomainError.None ? error : TryParse(pairs, isFile: false, out metadata, out where);
     }
 
-    /// <param name="lines">Of a domain on files; empty ones are passed over.</param>
+    /// <param name="lines">The lines of a file domain's metadata file. Empty lines are ignored.</param>
     public static DomainError TryParseLines(IEnumerable<string> lines, out DomainMetadata? metadata, out string where)
     {
         (metadata, where) = (null, "");
@@ -107,7 +107,7 @@ internal static class DomainMetadataText
     {
         (metadata, where) = (null, "");
 
-        // A description without a checksum is let through, as oVirt does: the first tags of a domain are written before it.
+        // Like oVirt, accept metadata without a checksum: a domain's first tags are written before it.
         if (pairs.Remove(ChecksumKey, out var declared) && declared != Checksum(pairs))
         {
             where = ChecksumKey;
@@ -171,7 +171,7 @@ internal static class DomainMetadataText
             }
         }
 
-#pragma warning disable CA5350 // The format's own checksum; it guards against accidents, not against people.
+#pragma warning disable CA5350 // The format requires SHA-1; it detects corruption, not tampering.
         return Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(text.ToString())));
 #pragma warning restore CA5350
     }

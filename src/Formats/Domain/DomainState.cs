@@ -1,16 +1,16 @@
 namespace OvirtSpm.Formats.Domain;
 
-/// <summary>How far a volume group has come on its way to being a domain.</summary>
+/// <summary>Whether a volume group is a complete domain, according to its state tags.</summary>
 public enum DomainState
 {
     /// <summary>Neither of the two tags: not a domain.</summary>
     NotADomain,
 
-    /// <summary>Creation began and did not end; it may be removed, never served.</summary>
+    /// <summary>Creation started but has not finished. The domain may be removed, but not served.</summary>
     Unready,
 
     Ready,
 
-    /// <summary>Both tags: no tool leaves that behind. Do not serve; a person decides.</summary>
+    /// <summary>Both tags are set, which no tool does. The domain must not be served until an operator resolves this.</summary>
     Contradictory,
 }

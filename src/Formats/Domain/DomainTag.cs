@@ -22,7 +22,7 @@ public static class DomainTag
 
     public static string Of(string key, string value) => Prefix + Encode(key + "=" + value);
 
-    /// <returns>False when the tag is not of the form <c>MDT_KEY=VALUE</c> or has an escape that is not one.</returns>
+    /// <returns>False if the tag is not of the form <c>MDT_KEY=VALUE</c> or has an invalid escape.</returns>
     public static bool TryParse(string tag, out string key, out string value)
     {
         key = value = "";
@@ -60,7 +60,7 @@ public static class DomainTag
         return tag.ToString();
     }
 
-    /// <returns>False for an escape that is not closed, not a number or no character.</returns>
+    /// <returns>False if an escape is unterminated, not a number, or not a valid code point.</returns>
     public static bool TryDecode(ReadOnlySpan<char> tag, out string text)
     {
         text = "";

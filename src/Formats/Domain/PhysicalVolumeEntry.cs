@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace OvirtSpm.Formats.Domain;
 
-/// <summary>What the domain's tags say of one physical volume: the value of <c>PV0</c>, <c>PV1</c> …</summary>
-/// <param name="Guid">The LUN's name, e.g. its WWID: no comma in it.</param>
+/// <summary>One physical volume in the domain metadata: the value of <c>PV0</c>, <c>PV1</c> …</summary>
+/// <param name="Guid">The LUN's name, such as its WWID. It must not contain a comma.</param>
 /// <param name="Uuid">The LVM uuid with hyphens.</param>
 /// <param name="StartExtent">0 for every domain of version 2 and later.</param>
 /// <param name="ExtentCount">Extents of this physical volume.</param>

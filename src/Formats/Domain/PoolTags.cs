@@ -4,10 +4,10 @@ using System.Globalization;
 namespace OvirtSpm.Formats.Domain;
 
 /// <summary>Our own tags of the volume group, unknown to oVirt and carried along by stock LVM2.</summary>
-/// <param name="Epoch">Lease version under which the last commit of ours was made; 0 when no commit of ours was made yet.</param>
+/// <param name="Epoch">The SPM lease version of our last commit; 0 if there has been none.</param>
 /// <param name="IoTimeoutSeconds">R19: the pool's io timeout.</param>
 /// <param name="WatchdogTimeoutSeconds">R19: the pool's watchdog timeout; 0 where no host has one.</param>
-/// <param name="NotForOvirt">The domain has 4096-byte sectors: oVirt's block domains do not know those and must leave it alone.</param>
+/// <param name="NotForOvirt">The domain has 4096-byte sectors, which oVirt's block domains do not support.</param>
 public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int WatchdogTimeoutSeconds, bool NotForOvirt)
 {
     public const string EpochPrefix = "SPM_EPOCH=";
@@ -15,7 +15,7 @@ public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int Wa
     public const string WatchdogTimeoutPrefix = "SPM_WATCHDOG_TIMEOUT=";
     public const string NotForOvirtTag = "SPM_NOT_FOR_OVIRT=4096";
 
-    /// <summary>What a pool without tags of ours is taken for: sanlock's own defaults.</summary>
+    /// <summary>The values for a pool without these tags: sanlock's defaults.</summary>
     public static readonly PoolTags Default = new(Epoch: 0, IoTimeoutSeconds: 10, WatchdogTimeoutSeconds: 60, NotForOvirt: false);
 
     /// <summary>Whether a pool can have these timeouts; null stands for one that is not being set.</summary>
@@ -24,12 +24,12 @@ public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int Wa
 
     public static string EpochTag(ulong epoch) => EpochPrefix + epoch.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Our own tags of a volume group, the epoch's and those of <see cref="SpaceTags"/> among them.</summary>
+    /// <summary>Whether a volume group tag is one of ours, including the epoch, space, term and fencing tags.</summary>
     public static bool IsOurs(string tag) => IsEpoch(tag) || tag == NotForOvirtTag || SpaceTags.IsSpace(tag)
         || TermTags.Is(tag) || FencedBoot.Is(tag) || FenceAttempts.Is(tag)
         || tag.StartsWith(IoTimeoutPrefix, StringComparison.Ordinal) || tag.StartsWith(WatchdogTimeoutPrefix, StringComparison.Ordinal);
 
-    /// <summary>The one that each commit sets by itself: whoever changes the others leaves it alone.</summary>
+    /// <summary>Whether this is the epoch tag. Every commit sets it automatically, so code that edits tags must leave it alone.</summary>
     public static bool IsEpoch(string tag) => tag.StartsWith(EpochPrefix, StringComparison.Ordinal);
 
     public ImmutableArray<string> ToTags() => [EpochTag(Epoch), .. ToTagsWithoutEpoch()];
@@ -46,8 +46,8 @@ public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int Wa
 
     /// <summary>Reads our tags out of all tags of the group; a missing one has its default.</summary>
     /// <returns>
-    /// False when a tag of ours appears twice or is not a number. <paramref name="parsed"/> then holds the most careful reading,
-    /// the highest of each; do not serve with it before a person has looked (R22: an epoch that is too low lets a former SPM in).
+    /// False if a tag is invalid or has conflicting values. <paramref name="parsed"/> then has the highest valid value of each, but the
+    /// pool must not be served until an operator has checked it (R22: too low an epoch admits a former SPM).
     /// </returns>
     public static bool TryParse(IEnumerable<string> tags, out PoolTags parsed, out string where)
     {
@@ -81,7 +81,7 @@ public readonly record struct PoolTags(ulong Epoch, int IoTimeoutSeconds, int Wa
         _ => DomainState.NotADomain,
     };
 
-    /// <returns>False when the tag is the named one but no good, or a second one of its kind.</returns>
+    /// <returns>False if the tag has this prefix and its value is invalid or conflicts with an earlier one.</returns>
     private static bool Take(string tag, string prefix, ulong largest, ulong smallest, ref ulong? value)
     {
         if (!tag.StartsWith(prefix, StringComparison.Ordinal))

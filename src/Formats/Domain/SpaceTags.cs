@@ -3,22 +3,23 @@ using System.Globalization;
 
 namespace OvirtSpm.Formats.Domain;
 
-/// <summary>The pool's rules for space, as tags of ours on the volume group: every SPM, whatever host it is on, keeps the same ones.</summary>
+/// <summary>
+/// The pool's space rules and related settings. They are stored as volume group tags, so that every SPM applies the same ones.
+/// </summary>
 /// <remarks>
 /// <code>
-/// SPM_OVERCOMMIT=300       what volumes may come to need, in percent of the pool; without it anything
-/// SPM_RESERVE_PERCENT=5    kept for running guests; the larger of the two counts
+/// SPM_OVERCOMMIT=300       the limit on what volumes may grow to, in percent of the pool; none without the tag
+/// SPM_RESERVE_PERCENT=5    reserved for running guests; the larger of the two applies
 /// SPM_RESERVE_MIB=10240
-/// SPM_WARN_PERCENT=85      from where on status, log and metrics warn
-/// SPM_NO_SHORT_PREFIX=1    commands that destroy data refuse a uuid prefix of under 8 characters
+/// SPM_WARN_PERCENT=85      the usage at which the status, log and metrics warn
+/// SPM_NO_SHORT_PREFIX=1    commands that destroy data refuse a UUID prefix of under 8 characters
 /// SPM_TAKEOVER=quick       a silent SPM is deposed before it is proven dead
 /// SPM_DISCARD=1            freed extents are discarded
 /// SPM_STATE=closed         the domain accepts no new disks
 /// SPM_MAX_DISK_TIB=32      the largest virtual size of a disk; 8 without the tag
 /// </code>
-/// A tag that is no number, or stands there twice, counts as its most careful reading; <see cref="Wrong"/> names it.
-/// An option of a node would hold only while that node is SPM. oVirt and lvm2 carry the tags along and give them no meaning.
-/// Rules per image or user would need another place.
+/// An invalid value is ignored. Of conflicting values the stricter applies, except that the larger disk limit does. <see cref="Wrong"/>
+/// lists such tags. oVirt and lvm2 preserve the tags without interpreting them.
 /// </remarks>
 /// <param name="OvercommitPercent">Null: no limit.</param>
 public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long ReserveMib, int WarnPercent, EquatableList<string> Wrong)
@@ -37,7 +38,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const int LeastDiskTib = (int)(DomainLimits.DefaultDiskLimitBytes >> 40);
     public const int MostDiskTib = (int)(DomainLimits.LargestDiskBytes >> 40);
 
-    /// <summary>Of a pool whose people said nothing: as oVirt, but for the warning.</summary>
+    /// <summary>The defaults: no overcommit limit and no reserve, as in oVirt, and a warning at 85 %.</summary>
     public static readonly SpaceTags Default = new(OvercommitPercent: null, ReservePercent: 0, ReserveMib: 0, WarnPercent: 85, Wrong: []);
 
     public bool RefusesShortPrefixes { get; init; }

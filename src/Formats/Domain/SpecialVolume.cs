@@ -4,7 +4,7 @@ namespace OvirtSpm.Formats.Domain;
 /// <param name="Name">The LV name.</param>
 /// <param name="NominalBytes">What its content needs.</param>
 /// <param name="ZeroedBytes">How many bytes from its start must be zero before the domain is ready; the rest is never read uninitialised.</param>
-/// <param name="Purpose">One line for people.</param>
+/// <param name="Purpose">A short description for display.</param>
 public sealed record SpecialVolume(string Name, long NominalBytes, long ZeroedBytes, string Purpose)
 {
     /// <summary>Size of the LV in extents of 128 MiB: the nominal size rounded up.</summary>

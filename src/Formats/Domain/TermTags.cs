@@ -5,12 +5,12 @@ namespace OvirtSpm.Formats.Domain;
 /// <summary>A term whose SPM agreed to be deposed.</summary>
 public sealed record OpenTerm(ulong Epoch, int Host, ulong Generation);
 
-/// <summary>R35: where a deposed SPM was writing.</summary>
+/// <summary>R35: the locations that a deposed SPM was writing to.</summary>
 /// <param name="JournalSequence">Its segment of the journal.</param>
 /// <param name="Texts">Its text in each copy of the metadata; zeros where the header was unreadable.</param>
 public sealed record SparedPlaces(ulong JournalSequence, IReadOnlyList<(long OffsetBytes, long SizeBytes)> Texts);
 
-/// <summary>Volume group tags by which an SPM tells its successors of a term that may not be over.</summary>
+/// <summary>Volume group tags that inform later SPMs of a term that may not be over.</summary>
 /// <remarks>
 /// <code>
 /// SPM_OPEN=epoch_host_generation
@@ -26,7 +26,10 @@ public sealed record TermTags(OpenTerm? Open, SparedPlaces? Spared)
     public static bool Is(string tag) =>
         tag.StartsWith(OpenPrefix, StringComparison.Ordinal) || tag.StartsWith(SparedPrefix, StringComparison.Ordinal);
 
-    /// <param name="epoch">Of the text. A full term that left the tag in place, as earlier releases do, began after that term.</param>
+    /// <param name="epoch">
+    /// The epoch of the metadata text. An open tag of another epoch is stale, as left by an earlier release, unless an interim SPM passed
+    /// it on.
+    /// </param>
     public static TermTags Parse(IReadOnlyCollection<string> tags, ulong? epoch)
     {
         var spared = Numbers(tags, SparedPrefix) is [var sequence, .. var texts] && texts.Length % 2 == 0

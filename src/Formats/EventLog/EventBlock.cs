@@ -4,7 +4,7 @@ using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Formats.EventLog;
 
-/// <summary>One write to the pool's history: entries that are there together or not at all.</summary>
+/// <summary>One write to the event log. Its entries are stored atomically.</summary>
 /// <remarks>
 /// Little-endian, whole sectors.
 /// <code>
@@ -14,8 +14,8 @@ namespace OvirtSpm.Formats.EventLog;
 ///  64 u32 entries           68 u32 bytes of entries             72 u64 zero     80 entries (<see cref="EventEntryCodec"/>), then zero
 /// </code>
 /// </remarks>
-/// <param name="Number">Grows by one with each block, whoever writes it.</param>
-/// <param name="Before">What a former SPM writes behind this number is void, whenever it lands.</param>
+/// <param name="Number">The block's sequence number, which continues across epochs.</param>
+/// <param name="Before">The last valid block of earlier epochs. Their blocks with higher numbers are late writes, and are ignored.</param>
 public sealed record EventBlock(ulong Epoch, ulong Number, ulong Before, int OffsetBytes, ImmutableArray<EventEntry> Entries)
 {
     public const ulong Magic = 0x0A535456454D5053;
@@ -23,13 +23,13 @@ public sealed record EventBlock(ulong Epoch, ulong Number, ulong Before, int Off
 
     internal const int HeaderBytes = 80;
 
-    /// <summary>On the device, as parsed.</summary>
+    /// <summary>The block's size on disk.</summary>
     public int SizeBytes { get; init; }
 
     public int EndBytes => OffsetBytes + SizeBytes;
 
-    /// <param name="entries">As <see cref="EventEntryCodec"/> writes them.</param>
-    /// <param name="block">Whole sectors, just enough.</param>
+    /// <param name="entries">The entries, encoded by <see cref="EventEntryCodec"/>.</param>
+    /// <param name="block">The output buffer: the block's size rounded up to whole sectors.</param>
     internal void Format(Guid pool, ReadOnlySpan<byte> entries, Span<byte> block)
     {
         block.Clear();
@@ -47,8 +47,8 @@ public sealed record EventBlock(ulong Epoch, ulong Number, ulong Before, int Off
         BinaryPrimitives.WriteUInt32LittleEndian(block[12..], Crc32C.OfRecord(block, 12));
     }
 
-    /// <param name="bytes">From where a block may begin, to the end of its segment.</param>
-    /// <param name="offset">Where that is in the region.</param>
+    /// <param name="bytes">The bytes from a possible block start up to, at most, the end of its segment.</param>
+    /// <param name="offset">The offset of those bytes in the region.</param>
     /// <param name="block">Null unless the result is None.</param>
     public static RecordError TryParse(ReadOnlySpan<byte> bytes, Guid pool, int offset, int sectorSize, out EventBlock? block)
     {

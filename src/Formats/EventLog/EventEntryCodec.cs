@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Formats.EventLog;
 
-/// <summary>Entries to bytes and back.</summary>
+/// <summary>Encodes and decodes event log entries.</summary>
 /// <remarks>
 /// Little-endian. A text or payload is <c>u16 length</c> and that many bytes; texts are UTF-8.
 /// <code>
@@ -30,7 +30,7 @@ internal static class EventEntryCodec
         }
     }
 
-    /// <returns>False when the bytes are no such list of entries.</returns>
+    /// <returns>False if the bytes are not exactly <paramref name="count"/> valid entries.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, int count, out ImmutableArray<EventEntry> entries)
     {
         entries = [];

@@ -2,16 +2,16 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.EventLog;
 
-/// <summary>Which blocks of the region count, and what they say.</summary>
+/// <summary>The valid blocks of the event log, and their entries.</summary>
 /// <remarks>
-/// Every block that is whole, of this pool and at its place is a candidate. Anything else, garbage and torn writes, costs the lines that it lies on.
-/// Each epoch names the last block of former ones that counts: what a former SPM wrote later is void, wherever it landed.
+/// Every intact block of this pool that is at its own offset is a candidate. Garbage and torn writes lose only the blocks that they
+/// overwrite. Each epoch records the last valid block of earlier epochs, so a former SPM's later writes are ignored.
 /// <code>
 /// SPM of epoch 5           SPM of epoch 6                SPM of epoch 7
 /// blocks 1, 2, 3
-/// "may I?" yes; frozen
+/// checks fence, freezes
 ///                          reads 1, 2, 3
-///                          4: "before me, 3 counts"
+///                          writes 4 with Before = 3
 /// its write lands: 4'
 ///                                                        reads 1, 2, 3, 4
 /// </code>
@@ -22,16 +22,16 @@ public sealed class EventReading
 
     public static readonly EventReading Empty = new([]);
 
-    /// <summary>Those that count, the oldest first.</summary>
+    /// <summary>The valid blocks, oldest first.</summary>
     public ImmutableArray<EventBlock> Blocks { get; }
 
-    /// <summary>Number of the newest; 0 when there is none.</summary>
+    /// <summary>The number of the newest block; 0 if there is none.</summary>
     public ulong Last => Blocks is [.., var last] ? last.Number : 0;
 
-    /// <summary>What is needed to notice that there is more.</summary>
+    /// <summary>A copy with only the newest block, which is enough to detect later ones.</summary>
     public EventReading End => new([.. Blocks.TakeLast(1)]);
 
-    /// <summary>Where it ends.</summary>
+    /// <summary>The offset at which the newest block ends.</summary>
     public int EndBytes => Blocks is [.., var last] ? last.EndBytes : 0;
 
     /// <param name="candidates">From <see cref="Find"/>.</param>
@@ -52,13 +52,13 @@ public sealed class EventReading
         return new([.. counting.Values]);
     }
 
-    /// <summary>The blocks in a piece of the region that ends where a segment does, or earlier.</summary>
+    /// <summary>Finds the blocks in a part of the region that does not cross the end of a segment.</summary>
     /// <param name="offset">Where the piece begins in the region.</param>
     public static IEnumerable<EventBlock> Find(ReadOnlyMemory<byte> piece, Guid pool, int offset, int sectorSize)
     {
         for (var at = 0; at < piece.Length;)
         {
-            // Behind a damaged block the next one is looked for, sector by sector.
+            // After an invalid block, search for the next one sector by sector.
             var found = EventBlock.TryParse(piece.Span[at..], pool, offset + at, sectorSize, out var block) == RecordError.None;
             at += found ? block!.SizeBytes : sectorSize;
             if (found)
@@ -68,7 +68,7 @@ public sealed class EventReading
         }
     }
 
-    /// <summary>What a series holds now, in order: numbers only grow, whatever stray block turned up.</summary>
+    /// <summary>The remaining entries of a series, in order. An entry whose number does not increase is skipped.</summary>
     public IReadOnlyList<EventEntry.Written> EntriesOf(string series)
     {
         var entries = new List<EventEntry.Written>();
@@ -87,7 +87,7 @@ public sealed class EventReading
         return entries;
     }
 
-    /// <summary>The highest number that a series has given; 0 when it is not known here.</summary>
+    /// <summary>The highest number in a series; 0 if these blocks have none of its entries.</summary>
     public long HighestOf(string series) =>
         Blocks.SelectMany(block => block.Entries).Where(entry => entry.Series == series).Select(entry => entry.Number).DefaultIfEmpty().Max();
 }

@@ -2,30 +2,30 @@ using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Formats.EventLog;
 
-/// <summary>Where the blocks of the pool's history lie: one behind the other, over the oldest ones when the region is full.</summary>
+/// <summary>Places the event log's blocks consecutively in a ring, overwriting the oldest.</summary>
 /// <remarks>
-/// The region is a ring of segments. No block reaches over the end of one, so each can be read by itself.
-/// A frozen SPM has at most one write under way, and no reset is waited for: it may land at any time. It goes behind the last block that its successor
-/// has read, or, if it does not fit there, to the begin of the next segment. A successor therefore begins at least one block further on. Four epochs in
-/// turn begin at places of their own, so that two takeovers that have read the same do not meet either.
+/// No block crosses a segment boundary, so each segment can be read alone. A frozen SPM has at most one write in flight, which may land at
+/// any time: after the last block that its successor read or, if it does not fit there, at the start of the next segment. A successor
+/// therefore skips at least one maximum block size. Epochs rotate through four starting positions, so that two takeovers from the same
+/// state do not collide either.
 /// </remarks>
 public static class EventRing
 {
     public const int SegmentBytes = 256 << 10;
 
-    /// <summary>Small: each new epoch leaves up to four times as much unused, and the ring should remember many of them.</summary>
+    /// <summary>Kept small, because each new epoch skips up to four times this much, and the ring should span many epochs.</summary>
     public const int LargestBlockBytes = 8 << 10;
 
     private const int Places = 4;
 
-    /// <summary>What has to be free behind the last block: the write that may still land, and the places of four epochs.</summary>
+    /// <summary>The space needed after the last block: one late write, and the four starting positions.</summary>
     private const int ClearanceBytes = (1 + Places) * LargestBlockBytes;
 
     public static int SizeBytes => (int)SpmLayout.Events.SizeBytes;
 
     public static int Segments => SizeBytes / SegmentBytes;
 
-    /// <param name="end">Where the last block that counts ends; 0 when there is none.</param>
+    /// <param name="end">The end of the last valid block; 0 if there is none.</param>
     /// <returns>Where the first block of an epoch goes.</returns>
     public static int BeginOf(ulong epoch, int end) =>
         ((HasClearance(end) ? end : NextSegment(end)) + (1 + (int)(epoch % Places)) * LargestBlockBytes) % SizeBytes;
@@ -33,7 +33,7 @@ public static class EventRing
     /// <returns>Where a block goes that follows another one of its epoch.</returns>
     public static int Behind(int end, int blockBytes) => end + blockBytes <= NextSegment(end) ? end % SizeBytes : NextSegment(end) % SizeBytes;
 
-    /// <summary>Where the next block is, whoever writes it: to look there shows whether there is news.</summary>
+    /// <summary>The ranges in which the next block can appear, whichever epoch writes it. Polling them detects new events.</summary>
     public static IEnumerable<(int OffsetBytes, int LengthBytes)> NewsBehind(int end)
     {
         var next = NextSegment(end);
@@ -50,6 +50,6 @@ public static class EventRing
 
     private static bool HasClearance(int end) => end + ClearanceBytes <= NextSegment(end);
 
-    /// <summary>The end of the segment in which something ends; a full one's own end.</summary>
+    /// <summary>Rounds up to a segment boundary; 0 gives the end of the first segment.</summary>
     private static int NextSegment(int end) => Math.Max(1, (end + SegmentBytes - 1) / SegmentBytes) * SegmentBytes;
 }

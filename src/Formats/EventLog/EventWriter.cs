@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Formats.EventLog;
 
-/// <summary>Cuts entries into blocks and says where each goes. One epoch's; its caller writes them one after the other.</summary>
+/// <summary>Packs one epoch's entries into blocks and assigns their offsets. The caller must write the blocks one at a time.</summary>
 public sealed class EventWriter
 {
     private readonly ByteBuilder _entries = new();
@@ -11,13 +11,15 @@ public sealed class EventWriter
     private readonly int _sectorSize;
     private readonly ulong _epoch;
 
-    /// <summary>A writer that begins anew in the same epoch does not void what it wrote itself.</summary>
+    /// <summary>
+    /// The last block of earlier epochs only, so that a writer restarted within an epoch does not invalidate its own blocks.
+    /// </summary>
     private readonly ulong _beforeEpoch;
     private readonly int _begin;
     private ulong _last;
     private int? _end;
 
-    /// <param name="before">What is there.</param>
+    /// <param name="before">The current contents of the log.</param>
     public EventWriter(Guid pool, int sectorSize, ulong epoch, EventReading before)
     {
         (_pool, _sectorSize, _epoch, _last) = (pool, sectorSize, epoch, before.Last);
@@ -25,15 +27,17 @@ public sealed class EventWriter
         _begin = EventRing.BeginOf(epoch, before.EndBytes);
     }
 
-    /// <summary>Entries that must be there together fit into a block.</summary>
+    /// <summary>Whether the entries fit in one block.</summary>
     public bool Fits(IEnumerable<EventEntry> together)
     {
         Write(together);
         return EventBlock.HeaderBytes + _entries.Length <= EventRing.LargestBlockBytes;
     }
 
-    /// <param name="groups">Each is whole in one block. At least one; the first fits.</param>
-    /// <returns>The write, from the start of the region, and how many of the groups are in it. Say <see cref="Landed"/> when it is durable.</returns>
+    /// <param name="groups">
+    /// Groups of entries, none of which is split across blocks. There must be at least one, and the first must fit.
+    /// </param>
+    /// <returns>The block, its bytes, and the number of groups in it. Call <see cref="Landed"/> once it is durable.</returns>
     public (EventBlock Block, ReadOnlyMemory<byte> Bytes, int Groups) Next(IReadOnlyList<IReadOnlyList<EventEntry>> groups)
     {
         var count = 1;

@@ -5,27 +5,31 @@ using OvirtSpm.Formats.Volume;
 namespace OvirtSpm.Formats.Files;
 
 /// <summary>A volume that is a file.</summary>
-/// <param name="Folders">The folders below <c>images</c> that have it, its own first. A template is in that of each disk made from it.</param>
-/// <param name="HasText">False for a file that lies where volumes do and that nothing is said of.</param>
+/// <param name="Folders">
+/// The directories under <c>images</c> that contain the volume, its own first. A template is linked into that of each disk based on it.
+/// </param>
+/// <param name="HasText">False if the volume has no metadata file.</param>
 public sealed record FileVolume(VolumeInfo Info, EquatableList<string> Folders, bool HasText = true)
 {
     public Guid Uuid => Info.Uuid;
 
-    /// <summary>Below the domain's directory.</summary>
+    /// <summary>The path relative to the domain's directory.</summary>
     public string Path => PathIn(Folders[0], Info.Name);
 
     public static string PathIn(string folder, string name) => $"{FileCatalogue.Images}/{folder}/{name}";
 }
 
-/// <summary>All volumes of a domain on files, from what lies in its folders. Pure.</summary>
-/// <remarks>A volume is there when its text is. A file without one is shown, and served to nobody: it may be a disk whose text was lost.</remarks>
+/// <summary>Builds the volume list of a file domain from its directory listings, without I/O.</summary>
+/// <remarks>
+/// A volume exists if its metadata file does. A data file without one is listed but never served: its metadata may have been lost.
+/// </remarks>
 public static class FileCatalogue
 {
     public const string Images = "images";
     public const string LeaseSuffix = ".lease";
 
-    /// <summary>Not joined with what is below them: <see cref="VolumeCatalogue.WithChains"/> does that.</summary>
-    /// <returns>By name, so that two readings of the same folders have the same order.</returns>
+    /// <summary>Lists the volumes without checking their chains; <see cref="VolumeCatalogue.WithChains"/> does that.</summary>
+    /// <returns>The volumes sorted by name, so that the order is stable.</returns>
     public static ImmutableArray<FileVolume> Read(Guid domain, IEnumerable<ImageFolder> folders)
     {
         var volumes = folders.Where(folder => IsUuid(folder.Name)).SelectMany(Places)
@@ -35,12 +39,12 @@ public static class FileCatalogue
         return volumes.TrueForAll(volume => volume.Info.Slot is not null) ? [.. volumes] : [.. Guarded(volumes).OrderBy(volume => volume.Info.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>A uuid as oVirt writes it: another spelling of the same one is another file, and somebody else's.</summary>
+    /// <summary>Accepts only oVirt's spelling of a UUID (lowercase, with hyphens). A file with another spelling is not ours.</summary>
     public static bool IsUuid(string name) => Guid.TryParseExact(name, "D", out var uuid) && uuid.ToString() == name;
 
     public static bool IsText(ImageEntry entry) => entry.Kind != EntryKind.Folder && entry.Name.EndsWith(VolumeText.Suffix, StringComparison.Ordinal) && IsUuid(entry.Name[..^VolumeText.Suffix.Length]);
 
-    /// <summary>What one folder has of one volume.</summary>
+    /// <summary>The files of one volume in one directory.</summary>
     private readonly record struct Place(string Name, ImageFolder Folder, ImageEntry? Data, ImageEntry? Text);
 
     private static IEnumerable<Place> Places(ImageFolder folder)
@@ -54,7 +58,7 @@ public static class FileCatalogue
     private static FileVolume Join(Guid domain, string name, ImmutableArray<Place> places)
     {
         var read = places.Select(place => (Place: place, Error: VolumeText.TryParse((place.Text?.Text ?? default).Span, out var slot, out var key), Slot: slot, Key: key)).ToList();
-        // Its own folder has the name of its image. A change of a template's text reaches that one first.
+        // Prefer the volume's own directory, named after its image: a template's metadata is updated there first.
         var homes = read.Where(one => one.Slot?.Image.ToString() == one.Place.Folder.Name).ToList();
         var (at, error, text, wrong) = homes.Count > 0 ? homes[0] : read.OrderBy(one => one.Place.Text is null).First();
         var folder = at.Folder.Name;
@@ -114,20 +118,21 @@ public static class FileCatalogue
                 $"{SizeText.Format(data.SizeBytes)}: another program truncated it");
         }
 
-        // Volumes of a volume group have a slot; here the text is beside the file, and 0 is none.
+        // File volumes have no slot, so the slot number is 0.
         var tags = VolumeTags.Finished(text?.Image ?? Guid.ParseExact(folder, "D"), text?.Parent ?? Guid.Empty, 0) with
         {
             MovedFrom = text is null ? null : VolumeText.MovedFrom(text), PartOf = text is null ? null : VolumeText.PartOf(text),
         };
         var info = new VolumeInfo(name, Guid.ParseExact(name, "D"), data?.AllocatedBytes ?? 0, tags, text, new(problems.ToImmutable()));
-        // The folders of a second disk are not this one's: what is written for one must not reach the other.
+        // Exclude another disk that has the same volume UUID, so that a change to this volume does not affect it.
         var links = read.Where(one => one.Place.Folder.Name != folder && !homes.Contains(one)).Select(one => one.Place.Folder.Name).Order(StringComparer.Ordinal);
         return new FileVolume(info, new([folder, .. links]), at.Text is { Kind: not EntryKind.Folder });
     }
 
     /// <summary>
-    /// Whose parent a volume is, only the child's text says. Where that cannot be read, a volume of the same folder that says it has a child and has none
-    /// that is known is taken for the parent. Otherwise that one could be written or deleted, and the child would be lost for good.
+    /// Guesses the parent of each volume whose metadata is unreadable, since only that metadata names it: an internal volume or linked
+    /// template in the same directory that has no known child. Otherwise the parent could be modified or deleted, and the child lost for
+    /// good.
     /// </summary>
     private static IEnumerable<FileVolume> Guarded(List<FileVolume> volumes)
     {

@@ -9,12 +9,12 @@ public enum EntryKind
     Other,
 }
 
-/// <summary>What lies in a folder of a domain on files.</summary>
-/// <param name="SizeBytes">Where it ends.</param>
-/// <param name="AllocatedBytes">What it takes of the file system.</param>
-/// <param name="Inode">The same for each name of one file.</param>
-/// <param name="Text">Of a file whose text was asked for.</param>
+/// <summary>A directory entry in a file domain.</summary>
+/// <param name="SizeBytes">The apparent size.</param>
+/// <param name="AllocatedBytes">The space allocated in the file system.</param>
+/// <param name="Inode">The inode number, which hard links share.</param>
+/// <param name="Text">The file's contents, if they were requested.</param>
 public sealed record ImageEntry(string Name, EntryKind Kind, long SizeBytes = 0, long AllocatedBytes = 0, ulong Inode = 0, ReadOnlyMemory<byte> Text = default);
 
-/// <summary>A folder below <c>images</c>: the volumes of one disk, and the templates that they are made from.</summary>
+/// <summary>A directory under <c>images</c>: the volumes of one disk, and links to the templates that they are based on.</summary>
 public sealed record ImageFolder(string Name, IReadOnlyList<ImageEntry> Entries);

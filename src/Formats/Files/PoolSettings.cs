@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Files;
 
-/// <summary>What a volume group has as tags of ours, for a domain on files: the file <c>dom_md/spm.conf</c>.</summary>
+/// <summary><c>dom_md/spm.conf</c>: a file domain's equivalent of our volume group tags.</summary>
 /// <remarks><code>
 /// SPM_EPOCH=7  SPM_IO_TIMEOUT=10  SPM_WATCHDOG_TIMEOUT=60     as <see cref="PoolTags"/>
 /// SPM_OVERCOMMIT=300 …                                        as <see cref="SpaceTags"/>
@@ -16,7 +16,7 @@ public sealed record PoolSettings(PoolTags Pool, SpaceTags Space)
 
     private const string ChecksumKey = "SPM_CHECKSUM=";
 
-    /// <summary>Lines of later versions.</summary>
+    /// <summary>Other lines, such as those of later releases, which are preserved.</summary>
     public EquatableList<string> Others { get; init; } = [];
 
     public byte[] ToBytes()
@@ -25,7 +25,7 @@ public sealed record PoolSettings(PoolTags Pool, SpaceTags Space)
         return Encoding.UTF8.GetBytes($"{text}{ChecksumKey}{Crc32C.Of(Encoding.UTF8.GetBytes(text)).ToString("x8", CultureInfo.InvariantCulture)}\n");
     }
 
-    /// <param name="why">For people: a clause about "it".</param>
+    /// <param name="why">The error, as a clause such as "it has no checksum".</param>
     public static bool TryParse(ReadOnlySpan<byte> bytes, out PoolSettings settings, out string why)
     {
         settings = new PoolSettings(PoolTags.Default, SpaceTags.Default);

@@ -2,11 +2,15 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Formats.Files;
 
-/// <summary>What a domain on files says of a volume, in the file <c>VOLUME.meta</c>: the text of a slot without what pads it.</summary>
-/// <remarks><code>
-/// SPM_MOVED_FROM=DOMAIN    ours: whole, and not to be used before it is gone from that domain
-/// SPM_PART_OF=VOLUME       ours: a merge of that volume into this one stopped half-way
-/// </code>oVirt passes over keys that it does not know, and writes them no more when it changes the text. Source: VDSM's file volumes, version 5.</remarks>
+/// <summary>The metadata file <c>VOLUME.meta</c> of a file volume: the text of a slot, without the padding.</summary>
+/// <remarks>
+/// ovirt-spm adds these keys:
+/// <code>
+/// SPM_MOVED_FROM=DOMAIN    the copy is complete, but must not be used until the original is deleted from that domain
+/// SPM_PART_OF=VOLUME       a merge of that volume into this one stopped halfway
+/// </code>
+/// oVirt ignores unknown keys, and drops them when it rewrites the file. Source: VDSM's file volumes, version 5.
+/// </remarks>
 public static class VolumeText
 {
     public const string Suffix = ".meta";
@@ -35,10 +39,10 @@ public static class VolumeText
         return VolumeSlot.TryParse(padded, out slot, out key);
     }
 
-    /// <summary>The domain that the volume is being moved from; null when it is at home here.</summary>
+    /// <summary>The domain that the volume is being moved from; null if no move is pending.</summary>
     public static Guid? MovedFrom(VolumeSlot slot) => Read(slot, MovedKey);
 
-    /// <summary>The volume that was written into this one in part.</summary>
+    /// <summary>The volume that was partly merged into this one.</summary>
     public static Guid? PartOf(VolumeSlot slot) => Read(slot, PartKey);
 
     public static VolumeSlot WithMovedFrom(this VolumeSlot slot, Guid? domain) => slot.WithOther(MovedKey, domain?.ToString());

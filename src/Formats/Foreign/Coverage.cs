@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>Which bytes of a disk have come, in whatever order and how often they came.</summary>
+/// <summary>Tracks which byte ranges of a disk have been received. Ranges may arrive in any order, and overlap.</summary>
 public sealed class Coverage(long sizeBytes)
 {
     /// <summary>Start → end; disjoint, and never touching each other.</summary>
@@ -34,7 +34,7 @@ public sealed class Coverage(long sizeBytes)
         CoveredBytes += end - start;
     }
 
-    /// <summary>These bytes have not come after all.</summary>
+    /// <summary>Marks a range as missing again.</summary>
     public void Remove(long offsetBytes, long lengthBytes)
     {
         var (start, end) = (offsetBytes, offsetBytes + lengthBytes);

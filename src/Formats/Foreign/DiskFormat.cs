@@ -1,6 +1,8 @@
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>What a disk image outside the pool is made as. Declared by whoever names the file, never probed: a guest can write any header into a raw disk.</summary>
+/// <summary>
+/// The format of an external disk image. The user declares it; it is never probed, because a guest can write any header to a raw disk.
+/// </summary>
 public enum DiskFormat
 {
     Raw,

@@ -4,10 +4,12 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>What a file begins like. Said to people who may have declared the wrong format; it never decides how a file is read.</summary>
-/// <param name="Name">With its article.</param>
-/// <param name="Advice">What to do if it is one.</param>
-/// <param name="Format">The format that it would be declared as; null when none of ours.</param>
+/// <summary>
+/// A file type recognized by its signature. It is used to report a wrongly declared format, never to decide how a file is read.
+/// </summary>
+/// <param name="Name">The type's name with its article, such as "a qcow2".</param>
+/// <param name="Advice">What the user should do with such a file.</param>
+/// <param name="Format">The matching import format, or null if there is none.</param>
 sealed partial record FileKind(string Name, string Advice, DiskFormat? Format = null)
 {
     const int LookedAt = 512;

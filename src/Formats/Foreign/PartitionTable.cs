@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>How long a raw disk was when it was divided: the only thing that says of a raw file whether its end is there.</summary>
+/// <summary>Reads the disk size implied by a partition table, which is the only way to detect a truncated raw file.</summary>
 /// <remarks>
 /// Little-endian.
 /// <code>
@@ -17,7 +17,7 @@ static class PartitionTable
     const int Sector = 512, LargeSector = 4096, Entry = 16;
     const byte Protective = 0xee;
 
-    /// <returns>0: it has none, or none that can be believed.</returns>
+    /// <returns>The minimum disk size in bytes; 0 if there is no valid partition table.</returns>
     public static async ValueTask<long> EndAsync(IImageArea area)
     {
         var start = new byte[2 * LargeSector];

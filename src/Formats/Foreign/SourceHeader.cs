@@ -2,7 +2,9 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>Is a file what it is declared to be, and a whole disk in itself? Read here, before a program that follows names opens it.</summary>
+/// <summary>
+/// Checks that a file is a self-contained disk in the declared format, before QEMU opens it and follows references to other files.
+/// </summary>
 public static class SourceHeader
 {
     /// <summary>Why an increment is not a disk.</summary>
@@ -34,7 +36,7 @@ public static class SourceHeader
         _ => throw new InvalidOperationException("a closed set of formats"),
     };
 
-    /// <summary>Any bytes are a raw disk. Those that look like a mistake are taken with a word about it.</summary>
+    /// <summary>Accepts any non-empty file as raw, with a warning if it looks like another format or is truncated.</summary>
     static async ValueTask<SourceCheck> ReadRawAsync(IImageArea area) => area.SizeBytes == 0
         ? new SourceCheck.Refused("it is empty")
         : new SourceCheck.Whole(area.SizeBytes) { Doubt = await DoubtAsync(area) };
@@ -87,16 +89,16 @@ public static class SourceHeader
     }
 }
 
-/// <summary>What the header of a file says. Exactly one of the two kinds.</summary>
+/// <summary>The result of checking a source file's header.</summary>
 public abstract record SourceCheck
 {
     /// <summary>The file is a whole disk of the declared format.</summary>
     public sealed record Whole(long VirtualSizeBytes) : SourceCheck
     {
-        /// <summary>Why it may be a mistake all the same; what the file does, and what to do.</summary>
+        /// <summary>A warning, with advice, if the file was accepted but may not be what the user intended.</summary>
         public string? Doubt { get; init; }
     }
 
-    /// <param name="Why">A clause about "it", and what to do where there is something.</param>
+    /// <param name="Why">The reason, as a clause such as "it is empty", and the remedy if there is one.</param>
     public sealed record Refused(string Why) : SourceCheck;
 }

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>The footer of a VHD: fixed and dynamic disks are whole, a differencing one needs its parent.</summary>
+/// <summary>Checks the footer of a VHD. Fixed and dynamic disks are self-contained; a differencing disk needs its parent.</summary>
 /// <remarks>
 /// Big-endian, 512 bytes at the end; a dynamic disk has a copy at its start.
 /// <code>
@@ -39,7 +39,7 @@ static class VhdFooter
             _ when size <= 0 => new SourceCheck.Refused($"its footer specifies {size} bytes"),
             Fixed when size > area.SizeBytes - Bytes => new SourceCheck.Refused(
                 $"it is truncated: its footer specifies {size} bytes, but it has {area.SizeBytes - Bytes}"),
-            // A reader that looks at the start first would believe what a guest wrote there.
+            // A reader that checks the start first would trust a header that the guest wrote.
             Fixed when start.AsSpan(0, 8).SequenceEqual("conectix"u8) => new SourceCheck.Refused(
                 "it is a fixed disk whose content looks like another VHD; import it as raw, without its last 512 bytes"),
             Fixed => new SourceCheck.Whole(size),

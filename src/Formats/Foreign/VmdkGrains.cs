@@ -3,7 +3,9 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>Are all grains of a sparse VMDK inside its file? QEMU reads those of one that was cut off as zeros.</summary>
+/// <summary>
+/// Checks that all grains of a sparse VMDK are within the file. QEMU reads the missing grains of a truncated file as zeros.
+/// </summary>
 /// <remarks>
 /// Little-endian; places are sectors of 512 bytes.
 /// <code>
@@ -20,7 +22,7 @@ static class VmdkGrains
     const uint ZeroGrains = 4, Lengths = 0x20000, FooterMarker = 3;
 
     /// <param name="header">The first sector.</param>
-    /// <returns>What is wrong with it; null when all are there.</returns>
+    /// <returns>The problem, or null if all grains are present.</returns>
     public static async ValueTask<string?> FaultAsync(IImageArea area, ReadOnlyMemory<byte> header, long diskSectors)
     {
         if (U64(header, 56) == ulong.MaxValue)
@@ -56,7 +58,7 @@ static class VmdkGrains
             {
                 return CutOff("its grain directory");
             }
-            // Tables do not overlap: a directory that names the same ones over and over would be read without end.
+            // Valid tables do not overlap, so the file size limits their number. This bounds the work for a directory that repeats them.
             var left = area.SizeBytes / (entries * 4);
             var (chunk, table) = (new byte[ChunkBytes], new byte[entries * 4]);
             for (var index = 0L; index < tables; index++)
@@ -106,7 +108,7 @@ static class VmdkGrains
             return true;
         }
 
-        /// <summary>How long a compressed grain is stands in it. Only the last one can reach behind the end.</summary>
+        /// <summary>Checks the length stored in the last compressed grain, the only one that can extend past the end of the file.</summary>
         async ValueTask<bool> IsLastWholeAsync()
         {
             var marker = new byte[Marker];

@@ -5,14 +5,14 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>The header of a VMDK that is one file: sparse, with its descriptor inside.</summary>
+/// <summary>Checks the header of a single-file VMDK: a sparse extent with an embedded descriptor.</summary>
 /// <remarks>
 /// Little-endian.
 /// <code>
 ///  0 "KDMV"   4 u32 version (1…3)   12 u64 capacity, sectors   28 u64 descriptor, sector   36 u64 its sectors
 /// </code>
-/// A capacity of 0 says that the disk is what the descriptor names: other files. QEMU looks for a parent's name at 512, wherever the
-/// header puts the descriptor; so it has to be there. Source: "Virtual Disk Format 5.0", VMware, 2011.
+/// A capacity of 0 means that the data is in other files, which the descriptor names. QEMU looks for a parent's name at byte 512 regardless
+/// of the header, so the descriptor must be there. Source: "Virtual Disk Format 5.0", VMware, 2011.
 /// </remarks>
 static partial class VmdkHeader
 {
@@ -59,7 +59,7 @@ static partial class VmdkHeader
             : new SourceCheck.Whole(sectors * 512);
     }
 
-    /// <returns>What is wrong with it; null for a whole disk in this one file.</returns>
+    /// <returns>The problem with the descriptor, or null if it describes a self-contained disk.</returns>
     static string? Describes(string descriptor)
     {
         var kinds = Kind().Matches(descriptor);
@@ -68,7 +68,7 @@ static partial class VmdkHeader
             return $"it is a VMDK of {(kinds is [var kind, ..] ? $"type '{kind.Groups[1].Value}'" : "unspecified type")}; " +
                 "only monolithicSparse and streamOptimized are single files";
         }
-        // Any mention of a parent: QEMU finds the words wherever they stand.
+        // Reject any mention of a parent, because QEMU matches the keyword anywhere in the descriptor.
         if (descriptor.Contains("parentFileNameHint", StringComparison.OrdinalIgnoreCase) || !Parentless().IsMatch(descriptor))
         {
             return "it is only part of a disk: the rest is in its parent, which is not opened. Consolidate it first";

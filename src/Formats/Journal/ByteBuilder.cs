@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>Bytes one after the other, little-endian; kept and used again.</summary>
+/// <summary>A reusable buffer that appends little-endian values.</summary>
 internal sealed class ByteBuilder
 {
     private byte[] _bytes = new byte[4096];
@@ -40,7 +40,7 @@ internal sealed class ByteBuilder
         return this;
     }
 
-    /// <param name="text">ASCII, as names, uuids and tags of LVM are; a tag may have some thousand characters.</param>
+    /// <param name="text">ASCII only, like LVM names, UUIDs and tags. A tag can be thousands of characters long.</param>
     public ByteBuilder Text(string text)
     {
         U16(checked((ushort)text.Length));

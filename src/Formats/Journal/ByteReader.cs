@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>Reads what <see cref="ByteBuilder"/> wrote; beyond the end it gives zeros and remembers that it failed.</summary>
+/// <summary>Reads what <see cref="ByteBuilder"/> wrote. A read past the end returns zeros and sets <see cref="Failed"/>.</summary>
 internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;

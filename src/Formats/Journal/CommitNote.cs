@@ -1,8 +1,8 @@
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>R6b, R24: the metadata text that a block was written beside.</summary>
-/// <param name="SizeBytes">With its closing NUL.</param>
-/// <param name="Checksum">As its header names it.</param>
-/// <param name="FirstPlace">Where it begins in the first used metadata area.</param>
-/// <param name="SecondPlace">And in the second.</param>
+/// <summary>R6b, R24: identifies the metadata text of the commit that a journal block belongs to.</summary>
+/// <param name="SizeBytes">The size of the text, including its terminating NUL.</param>
+/// <param name="Checksum">The text's checksum, as in the metadata area header.</param>
+/// <param name="FirstPlace">The text's offset in the first metadata area in use.</param>
+/// <param name="SecondPlace">The text's offset in the second one.</param>
 public readonly record struct CommitNote(uint Seqno, int SizeBytes, uint Checksum, long FirstPlace, long SecondPlace);

@@ -6,24 +6,24 @@ namespace OvirtSpm.Formats.Journal;
 
 /// <summary>One append to the journal: records, and the commit they belong to.</summary>
 /// <remarks>
-/// Little-endian, whole sectors, behind a segment's header or another block.
+/// Little-endian, whole sectors, following a segment header or another block.
 /// <code>
-///   0 u64 magic "SPMJBLK\n"  8 u32 version 1     12 u32 CRC-32C of all bytes of the block
+///   0 u64 magic "SPMJBLK\n"  8 u32 version 1   12 u32 CRC-32C of all bytes of the block
 ///  16 16B pool uuid         32 u64 epoch         40 u64 segment's sequence    48 u32 offset in the segment   52 u32 bytes of the block
-///  56 u32 flags (1 = beside a commit, 2 = needs nothing from before)
+///  56 u32 flags (1 = belongs to a commit, 2 = starts with a checkpoint)
 ///  60 u32 records           64 u32 bytes of records
 ///  68 u32 seqno             72 u32 text bytes    76 u32 text checksum
-///  80 u64 text's place in the first metadata area                    88 u64 in the second
-///  96 u64 operations begun so far               104 u32 records that are carried over     108 u32 zero         112 records
+///  80 u64 text's offset in the first metadata area                   88 u64 in the second
+///  96 u64 operations begun so far               104 u32 records in the checkpoint         108 u32 zero         112 records
 /// </code>
-/// The checksum covers all of it: a block of which a crash left only some sectors is no block, and what it was written beside was
-/// acknowledged to nobody, because one flush makes both durable. A commit that did not take effect leaves a block that the next one
-/// overwrites; when it stays the last one, the text decides (<see cref="JournalLog"/>).
+/// The checksum covers the whole block, so a torn block is invalid. Its commit cannot have been acknowledged, because one flush makes both
+/// durable. The block of a failed commit is overwritten by the next one; if it remains the last, the metadata text decides whether the
+/// commit happened (<see cref="JournalLog"/>).
 /// </remarks>
 /// <param name="Commit">Null for records that belong to no metadata commit.</param>
-/// <param name="IsWhole">Its first records are the whole state so far: whatever was before is not needed.</param>
-/// <param name="CarriedRecords">How many those are. They hold whether the commit takes effect or not.</param>
-/// <param name="LastOperation">Highest operation number given so far.</param>
+/// <param name="IsWhole">The block starts with a checkpoint of the whole state, so earlier blocks are not needed.</param>
+/// <param name="CarriedRecords">The number of records in that checkpoint. They apply whether or not the commit takes effect.</param>
+/// <param name="LastOperation">The highest operation number assigned so far.</param>
 public sealed record JournalBlock(
     JournalPosition Position, CommitNote? Commit, bool IsWhole, int CarriedRecords, ulong LastOperation, ImmutableArray<JournalRecord> Records)
 {
@@ -33,11 +33,11 @@ public sealed record JournalBlock(
     internal const int HeaderBytes = 112;
     private const uint CommitFlag = 1, WholeFlag = 2;
 
-    /// <summary>Bytes on the device, as parsed.</summary>
+    /// <summary>The size on disk of a parsed block.</summary>
     public int SizeBytes { get; init; }
 
-    /// <param name="records">As <see cref="JournalRecordCodec"/> writes them.</param>
-    /// <param name="block">Whole sectors, just enough.</param>
+    /// <param name="records">The records, encoded by <see cref="JournalRecordCodec"/>.</param>
+    /// <param name="block">The output buffer: the block's size rounded up to whole sectors.</param>
     internal void Format(Guid pool, ReadOnlySpan<byte> records, Span<byte> block)
     {
         block.Clear();
@@ -68,7 +68,7 @@ public sealed record JournalBlock(
     }
 
     /// <param name="segment">All bytes of the segment.</param>
-    /// <param name="at">Where a block of this position would begin.</param>
+    /// <param name="at">The position to read, which the block's own header must match.</param>
     /// <param name="block">Null unless the result is None.</param>
     public static RecordError TryParse(ReadOnlySpan<byte> segment, Guid pool, JournalPosition at, int sectorSize, out JournalBlock? block)
     {
@@ -108,7 +108,7 @@ public sealed record JournalBlock(
 
         var there = new JournalPosition(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]), BinaryPrimitives.ReadInt32LittleEndian(bytes[48..]));
-        // An older epoch's block at the same place of the ring, or one that was written astray.
+        // A mismatch is a leftover from an earlier use of this segment, or a misdirected write.
         return there != at ? RecordError.OtherPlace : Read(bytes[..length], at, out block) ? RecordError.None : RecordError.BadField;
     }
 

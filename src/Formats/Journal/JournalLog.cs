@@ -2,23 +2,23 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>A place of the journal that is not believed, and why.</summary>
+/// <summary>A corrupt location in the journal.</summary>
 public sealed record JournalDamage(int Segment, int OffsetBytes, RecordError Error)
 {
     public override string ToString() => $"journal segment {Segment}, byte {OffsetBytes}: {Explanation.Of(Error)}";
 }
 
-/// <summary>One segment as far as it can be believed.</summary>
-/// <param name="Blocks">In order. The first one is whole: it needs nothing from before.</param>
-/// <param name="End">Where the next block would go, or did and was torn.</param>
-/// <param name="Damage">Blocks that lie before others of the same log and cannot be read.</param>
+/// <summary>The valid contents of one journal segment.</summary>
+/// <param name="Blocks">The valid blocks, in order. In an opened segment, the first is a checkpoint.</param>
+/// <param name="End">The position after the last valid block.</param>
+/// <param name="Damage">Invalid blocks that cannot be explained as the torn or unused end of the log.</param>
 public sealed record JournalLog(SegmentHeader Header, ImmutableArray<JournalBlock> Blocks, JournalPosition End, ImmutableArray<JournalDamage> Damage)
 {
-    /// <param name="segment">All its bytes.</param>
-    /// <param name="limitBytes">R18: where a successor found its end; what lies behind landed later and is void.</param>
+    /// <param name="segment">The whole segment.</param>
+    /// <param name="limitBytes">R18: the end that a successor recorded. Anything beyond it is a late write, and is ignored.</param>
     /// <remarks>
-    /// A block that is not believed is the end, a torn one or what was there before, unless a later block of the same log follows: then it
-    /// was damaged. Late writes of others cannot look like one: position and epoch are under the checksum.
+    /// An invalid block (torn, or old data) ends the log, unless a later block of the same log follows; then it is corruption. Another
+    /// SPM's late write cannot pass for such a block, because the checksum covers the epoch and the position.
     /// </remarks>
     public static JournalLog Read(ReadOnlySpan<byte> segment, SegmentHeader header, int sectorSize, int? limitBytes = null)
     {
@@ -49,20 +49,20 @@ public sealed record JournalLog(SegmentHeader Header, ImmutableArray<JournalBloc
 
         if (doubtful?.Error is RecordError.UnknownVersion or RecordError.BadField)
         {
-            // Neither torn nor old: somebody wrote this on purpose.
+            // The checksum is valid, so this is not a torn write, and it must be reported.
             damage.Add(doubtful);
         }
 
         return new JournalLog(header, blocks.ToImmutable(), new JournalPosition(header.Epoch, header.Sequence, end), damage.ToImmutable());
     }
 
-    /// <summary>The opening block made it to the device: this segment stands for all before it.</summary>
+    /// <summary>Whether the opening checkpoint is on disk, so that this segment needs no earlier one.</summary>
     public bool IsOpened => Blocks is [{ IsWhole: true }, ..];
 
-    /// <summary>The last block, when only the text can say whether its commit took effect; null when all of them did.</summary>
+    /// <summary>The last block, if it belongs to a commit. Only the metadata text can show whether that commit took effect.</summary>
     public JournalBlock? Unsettled => Blocks is [.., { Commit: not null } last] ? last : null;
 
-    /// <param name="lastHappened">What the text said of <see cref="Unsettled"/>.</param>
+    /// <param name="lastHappened">Whether the commit of <see cref="Unsettled"/> took effect.</param>
     public JournalState State(bool lastHappened)
     {
         var state = new JournalState();
@@ -70,7 +70,7 @@ public sealed record JournalLog(SegmentHeader Header, ImmutableArray<JournalBloc
         foreach (var block in Blocks)
         {
             state.NumbersUsed(block.LastOperation);
-            // What is carried over stands before what the commit itself brought, and does not depend on it.
+            // The checkpoint's records come first, and apply even if the commit did not happen.
             var isUncommitted = block == unsettled && !lastHappened;
             foreach (var record in isUncommitted ? block.Records.Take(block.CarriedRecords) : block.Records)
             {

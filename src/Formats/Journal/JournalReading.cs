@@ -2,16 +2,16 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>One segment of the ring at a glance.</summary>
-/// <param name="Header">Null when it is not believed.</param>
-/// <param name="Error">Empty for a segment that was never used.</param>
+/// <summary>The result of reading one segment's header.</summary>
+/// <param name="Header">Null if the header is invalid.</param>
+/// <param name="Error"><see cref="RecordError.Empty"/> for a segment that was never used.</param>
 public readonly record struct SegmentGlance(int Index, SegmentHeader? Header, RecordError Error);
 
-/// <summary>What the journal says to somebody who begins to write it, or only looks.</summary>
-/// <param name="Log">The log that counts; null when there is none yet.</param>
-/// <param name="LastHappened">What the metadata text said of the log's last commit.</param>
-/// <param name="Damage">What is not believed, of all that was looked at.</param>
-/// <param name="Before">The same epoch's segment before the log's: for its commits only.</param>
+/// <summary>The journal's contents, as read for a takeover or for inspection.</summary>
+/// <param name="Log">The current segment; null if there is none yet.</param>
+/// <param name="LastHappened">Whether the log's last commit took effect, according to the metadata text.</param>
+/// <param name="Damage">The corruption found while reading.</param>
+/// <param name="Before">The preceding segment of the same epoch, used only for its commits.</param>
 public sealed record JournalReading(
     ImmutableArray<SegmentGlance> Segments, JournalLog? Log, bool LastHappened, ImmutableArray<JournalDamage> Damage, JournalLog? Before = null)
 {
@@ -24,11 +24,11 @@ public sealed record JournalReading(
     public bool IsSpared(JournalGeometry geometry, ulong sequence) => SparedSequence is { } spared and > 0
         && (geometry.IndexOf(sequence) == geometry.IndexOf(spared) || geometry.IndexOf(sequence) == geometry.IndexOf(spared + 1));
 
-    /// <summary>Where the log of this epoch begins.</summary>
+    /// <summary>The sequence number of a new epoch's first segment.</summary>
     public ulong FirstSequence(JournalGeometry geometry, ulong epoch)
     {
-        // R18: neither the predecessor's current segment nor its next one. Nor, as R4 has it for texts, the place that another takeover is
-        // bound for that read the same and whose write hangs: epochs take turns among four places, each with one behind it to go on in.
+        // R18: skip the predecessor's current and next segment. As with texts in R4, also avoid a hung takeover that read the same state:
+        // epochs rotate through four positions, each followed by a spare segment.
         var last = Segments.Max(segment => segment.Header?.Sequence ?? 0);
         var first = last + 2;
         while (first % (2 * Turns) != 2 * (epoch % Turns))
@@ -36,7 +36,7 @@ public sealed record JournalReading(
             first++;
         }
 
-        // After many takeovers in a row that did not come to pass the ring comes round: what still counts is not overwritten.
+        // After many failed takeovers the ring wraps around. Skip the segments that are still needed or spared.
         while (geometry.IndexOf(first) == Log?.Header.Index || geometry.IndexOf(first) == Before?.Header.Index || IsSpared(geometry, first))
         {
             first++;
@@ -45,8 +45,8 @@ public sealed record JournalReading(
         return first;
     }
 
-    /// <summary>The commits of this epoch that are known here, in order.</summary>
-    /// <remarks>A commit that failed at the end of the segment before was tried again in this one, under the same number.</remarks>
+    /// <summary>The commit blocks of <see cref="Before"/> and <see cref="Log"/>, in order.</summary>
+    /// <remarks>A commit that failed at the end of the preceding segment is omitted, because this segment reuses its seqno.</remarks>
     public IEnumerable<JournalBlock> Commits
     {
         get
@@ -56,9 +56,13 @@ public sealed record JournalReading(
         }
     }
 
-    /// <summary>R6b: commits that are above a text although the SPM went on after them, and whatever followed those.</summary>
-    /// <param name="headersLost">The headers are known to have named more than they do: then the last commit, too, may have been acknowledged.</param>
-    /// <returns>None when at most the last commit is missing: that one may not have happened, and then nobody was told of it.</returns>
+    /// <summary>
+    /// R6b: returns the journaled commits that are newer than a metadata text, if any of them may have been acknowledged.
+    /// </summary>
+    /// <param name="headersLost">
+    /// The metadata headers are known to have lost commits, so even the last commit may have been acknowledged.
+    /// </param>
+    /// <returns>Empty if only the log's last block is newer and no headers were lost: that commit was never acknowledged.</returns>
     public IReadOnlyList<JournalBlock> LostAbove(ulong epoch, uint seqno, bool headersLost = false)
     {
         var above = Commits.Where(block => (block.Position.Epoch, block.Commit!.Value.Seqno).CompareTo((epoch, seqno)) > 0).ToList();
@@ -68,17 +72,17 @@ public sealed record JournalReading(
     /// <summary>No epoch at or below this one may begin to write (R22).</summary>
     public ulong HighestEpoch => Segments.Max(segment => segment.Header?.Epoch ?? 0);
 
-    /// <summary>A later version of this program wrote something: what it means is not known here.</summary>
+    /// <summary>The first header or block in a newer format that this release cannot interpret, if any.</summary>
     public JournalDamage? Later => Damage.FirstOrDefault(damage => damage.Error == RecordError.UnknownVersion);
 
     public JournalState State() => Log?.State(LastHappened) ?? new JournalState();
 
-    /// <param name="read">All bytes of the segment with this index; wanted until the next one is.</param>
-    /// <param name="happened">Did the commit of this block, of this epoch, take effect? Asked of the metadata text.</param>
+    /// <param name="read">Reads the whole segment with a given index. The bytes must stay valid until the next call.</param>
+    /// <param name="happened">Determines from the metadata text whether a block's commit took effect.</param>
     /// <remarks>
-    /// The newest segment that was opened stands for all before it. One that begins an epoch counts only once its takeover's text is there;
-    /// until then the predecessor's log counts, up to the end that was found for it: that text may be in nobody's hands, and the
-    /// predecessor's last commit is to be judged again.
+    /// The newest segment with a valid checkpoint supersedes all earlier ones. An epoch's first segment counts only if its takeover's
+    /// commit took effect. Otherwise the predecessor's log applies, up to the end recorded for it, and its last commit is checked against
+    /// the text again.
     /// </remarks>
     public static async ValueTask<JournalReading> ReadAsync(
         JournalGeometry geometry, ImmutableArray<SegmentGlance> segments, Func<int, ValueTask<ReadOnlyMemory<byte>>> read, Func<JournalBlock, bool> happened)
@@ -91,14 +95,15 @@ public sealed record JournalReading(
         {
             if (end is { } only && (header.Epoch != only.Epoch || header.Sequence != only.Sequence))
             {
-                continue; // R18: landed after its end had been named
+                continue; // R18: only the segment recorded as the predecessor's end counts
             }
 
             var log = JournalLog.Read((await read(header.Index)).Span, header, geometry.SectorSize, end?.OffsetBytes);
             damage.AddRange(log.Damage);
             if (!log.IsOpened)
             {
-                // Torn while it was begun: nothing in it was acknowledged. Or damaged since: then what came before is all that is left.
+                // The checkpoint was torn, so nothing here was acknowledged, or it was corrupted later. Either way, fall back to an earlier
+                // segment.
                 damage.Add(new JournalDamage(header.Index, geometry.SectorSize, RecordError.WrongChecksum));
                 if (header is { BeginsEpoch: true, PredecessorEnd: null })
                 {
@@ -114,7 +119,7 @@ public sealed record JournalReading(
             {
                 if (header.PredecessorEnd is not { } before)
                 {
-                    break; // the very first takeover of this journal did not come to pass
+                    break; // the journal's very first takeover did not take effect
                 }
 
                 end = before;

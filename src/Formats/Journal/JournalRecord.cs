@@ -2,32 +2,36 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>What a block of the journal says. A closed set; the numbers on disk are in <see cref="JournalRecordCodec"/>.</summary>
+/// <summary>A record in a journal block. <see cref="JournalRecordCodec"/> defines the on-disk encoding.</summary>
 public abstract record JournalRecord
 {
     private JournalRecord()
     {
     }
 
-    /// <summary>An operation that needs more than one write has begun: until it has ended, a successor brings it to an end.</summary>
+    /// <summary>
+    /// An operation that needs several writes has started. If it is still open at a takeover, the new SPM completes it or rolls it back.
+    /// </summary>
     /// <param name="Operation">Its number in this journal.</param>
-    /// <param name="Request">Who waits for it; null when the caller named no id.</param>
-    /// <param name="FromBytes">Raw extend: what the disk had. Otherwise 0.</param>
-    /// <param name="ToBytes">Absolute; 0 for a removal.</param>
+    /// <param name="Request">The request that started it; null if the caller gave no id.</param>
+    /// <param name="FromBytes">For an extend of a raw volume, the previous size. Otherwise 0.</param>
+    /// <param name="ToBytes">The absolute target size; 0 if the operation has none.</param>
     public sealed record Begun(ulong Operation, OperationKind Kind, RequestId? Request, Guid Volume, long FromBytes, long ToBytes) : JournalRecord;
 
     public sealed record Ended(ulong Operation, OperationOutcome Outcome) : JournalRecord;
 
-    /// <summary>R24: what became of a request, for whoever asks again.</summary>
+    /// <summary>R24: the outcome of a request, kept for retries.</summary>
     public sealed record Answered(RequestId Request, OperationKind Kind, Guid Volume, OperationOutcome Outcome) : JournalRecord;
 
-    /// <summary>R24: of this asker no id up to this counter can be told any more.</summary>
+    /// <summary>R24: this client's replies up to this counter may have been discarded.</summary>
     public sealed record Forgotten(int Host, Guid Life, ulong Counter) : JournalRecord;
 
-    /// <summary>R6b: a volume got extents, in the commit of this block. Absolute places, so that they can be given again.</summary>
+    /// <summary>
+    /// R6b: this block's commit allocated extents to a volume or changed its tags. Physical locations allow an exact replay.
+    /// </summary>
     /// <param name="Lv">The LV's own uuid, 32 characters.</param>
     /// <param name="BeforeExtents">0 for a new volume.</param>
-    /// <param name="Tags">Of a new volume, or when they changed; null otherwise.</param>
+    /// <param name="Tags">The volume's tags if it is new or they changed; otherwise null.</param>
     public sealed record Granted(string Name, string Lv, long BeforeExtents, ImmutableArray<GrantedRun> Runs, EquatableList<string>? Tags) : JournalRecord
     {
         public bool Equals(Granted? other) =>
@@ -42,5 +46,5 @@ public abstract record JournalRecord
     public sealed record Freed(string Name, string Lv, long LeftExtents) : JournalRecord;
 }
 
-/// <summary>Extents beside each other on one physical volume of the group, by its place in the text.</summary>
+/// <summary>Contiguous extents on one physical volume, which is identified by its index in the metadata text.</summary>
 public readonly record struct GrantedRun(int Device, long Start, long Count);

@@ -4,18 +4,18 @@ using System.Text;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>Records to bytes and back.</summary>
+/// <summary>Encodes and decodes journal records.</summary>
 /// <remarks>
-/// Little-endian. Each: <c>0 u16 kind  2 u16 length with this header  4 …</c>
+/// Little-endian. Each record starts with <c>0 u16 kind  2 u16 length including this header</c>.
 /// <code>
-/// 1 begun      u64 operation  u16 kind  u16 asker's host (0xFFFF: none)  u32 zero  16B life  u64 counter  16B volume  i64 from  i64 to
+/// 1 begun      u64 operation  u16 kind  u16 host (0xFFFF: no request)  u32 zero  16B instance  u64 counter  16B volume  i64 from  i64 to
 /// 2 ended      u64 operation  u16 outcome
-/// 3 answered   u16 kind  u16 outcome  u16 host  u16 zero  16B life  u64 counter  16B volume
-/// 4 forgotten  u16 host  u16 zero  16B life  u64 counter
+/// 3 answered   u16 kind  u16 outcome  u16 host  u16 zero  16B instance  u64 counter  16B volume
+/// 4 forgotten  u16 host  u16 zero  16B instance  u64 counter
 /// 5 granted    i64 before  u16 runs  u16 tags (0xFFFF: unchanged)  name  lv  runs: (u32 device, i64 start, i64 count)  tags
 /// 6 freed      i64 left  name  lv
 /// </code>
-/// A text is <c>u16 length</c> and that many bytes of ASCII. An unknown kind ends the reading of its block with BadField.
+/// A string is a <c>u16 length</c> and that many bytes of ASCII. An unknown kind invalidates its block with BadField.
 /// </remarks>
 internal static class JournalRecordCodec
 {
@@ -30,7 +30,7 @@ internal static class JournalRecordCodec
         to.PatchU16(start + 2, checked((ushort)(to.Length - start)));
     }
 
-    /// <returns>False when the bytes are no such list of records.</returns>
+    /// <returns>False if the bytes are not exactly <paramref name="count"/> valid records.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, int count, out ImmutableArray<JournalRecord> records)
     {
         var found = ImmutableArray.CreateBuilder<JournalRecord>(Math.Min(count, bytes.Length / 4));

@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>What the journal amounts to: the operations that are open, and the answers that are kept.</summary>
+/// <summary>The result of replaying the journal: the open operations and the retained replies.</summary>
 /// <remarks>
-/// It is all that is carried over into a fresh segment, so its size is bounded. R24: of each asker the last <see cref="AnswersPerAsker"/>
-/// answers are kept, <see cref="Answers"/> in all; of what was dropped only "up to this counter" is known. An asker that has not been
-/// heard while <see cref="Askers"/> others were is forgotten altogether: its ids count as new, and what they ask for is absolute.
+/// Each new segment starts with this state as a checkpoint, so it must be bounded. R24: the last <see cref="AnswersPerAsker"/> replies per
+/// client are kept, and <see cref="Answers"/> in total. For discarded replies, only the highest counter remains. Beyond
+/// <see cref="Askers"/> clients, those without a retained reply are forgotten. Their ids then count as new, which is tolerable because
+/// requests use absolute values.
 /// </remarks>
 public sealed class JournalState
 {
@@ -20,20 +21,20 @@ public sealed class JournalState
     private readonly Dictionary<(int Host, Guid Life), Asker> _askers = [];
     private readonly Queue<(int Host, Guid Life)> _askerOrder = [];
 
-    /// <summary>Highest operation number ever given.</summary>
+    /// <summary>The highest operation number ever assigned.</summary>
     public ulong LastOperation { get; private set; }
 
-    /// <summary>In the order in which they began.</summary>
+    /// <summary>The open operations, oldest first.</summary>
     public IReadOnlyCollection<JournalRecord.Begun> Open => _open.Values;
 
     public int KeptCount => _answers.Count;
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>The retained replies, oldest first.</summary>
     public IEnumerable<JournalRecord.Answered> Kept => _order.Where(_answers.ContainsKey).Select(id => _answers[id]);
 
     public JournalRecord.Answered? Find(RequestId request) => _answers.GetValueOrDefault(request);
 
-    /// <summary>R24: the id is below what is kept of this asker: whether it was answered cannot be told.</summary>
+    /// <summary>R24: whether the id is so old that its reply may have been discarded.</summary>
     public bool IsForgotten(RequestId request) => _askers.TryGetValue(request.Asker, out var asker) && request.Counter <= asker.ForgottenTo;
 
     public void Apply(JournalRecord record)
@@ -62,7 +63,7 @@ public sealed class JournalState
 
     public void NumbersUsed(ulong last) => LastOperation = Math.Max(LastOperation, last);
 
-    /// <summary>Records that make an empty state this one.</summary>
+    /// <summary>Returns a checkpoint: records that rebuild this state when applied to an empty one.</summary>
     public ImmutableArray<JournalRecord> ToRecords() =>
     [
         .. _askerOrder.Where(asker => _askers[asker].ForgottenTo > 0).Select(asker => new JournalRecord.Forgotten(asker.Host, asker.Life, _askers[asker].ForgottenTo)),
@@ -89,7 +90,7 @@ public sealed class JournalState
 
         while (_answers.Count > Answers)
         {
-            // What its asker's own limit has dropped stands in the order still.
+            // The queue may still contain ids that the per-client limit has already dropped.
             if (_order.Dequeue() is var oldest && _answers.ContainsKey(oldest))
             {
                 Drop(oldest.Asker, _askers[oldest.Asker]);

@@ -2,10 +2,13 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>Decides where the next block goes and what it holds. One epoch's; its caller writes the bytes, then says what became of them.</summary>
+/// <summary>
+/// Builds and places the journal blocks of one epoch. The caller writes each block, then calls <see cref="TookEffect"/> or
+/// <see cref="Dropped"/>.
+/// </summary>
 /// <remarks>
-/// R18: begins with a fresh segment that names where the predecessor's log ended. A block that does not fit begins the next segment, which
-/// then holds all that is still needed: the ones before it are free.
+/// R18: an epoch starts a new segment, which records where the predecessor's log ended. A block that does not fit starts the next segment
+/// with a checkpoint, which frees the earlier segments.
 /// </remarks>
 public sealed class JournalWriter
 {
@@ -25,18 +28,20 @@ public sealed class JournalWriter
     {
         (_geometry, _pool, _epoch, _before) = (geometry, pool, epoch, before);
         (State, _predecessorEnd) = (before.State(), before.Log?.End);
-        // As if the segment before were full: the first block begins one.
+        // Treat the previous segment as full, so that the first block starts a new one.
         (_sequence, _offset) = (before.FirstSequence(geometry, epoch) - 1, JournalGeometry.SegmentBytes);
     }
 
-    /// <summary>Everything that took effect.</summary>
+    /// <summary>The state after all blocks that have taken effect.</summary>
     public JournalState State { get; }
 
     /// <summary>Where the next block goes.</summary>
     public JournalPosition Position => new(_epoch, _sequence, _offset);
 
     /// <param name="commit">Null for records that belong to no metadata commit.</param>
-    /// <returns>The write, from the start of the journal's volume; its bytes are good until the next call. Null when it is too large for a block.</returns>
+    /// <returns>
+    /// The offset in the <c>spm</c> volume and the bytes to write, valid until the next call. Null if the records do not fit in a block.
+    /// </returns>
     public (long OffsetBytes, ReadOnlyMemory<byte> Bytes)? Next(CommitNote? commit, ImmutableArray<JournalRecord> records)
     {
         _records.Clear();
@@ -49,7 +54,7 @@ public sealed class JournalWriter
         return _offset + size <= JournalGeometry.SegmentBytes ? Behind(commit, records, size) : Fresh(commit, records);
     }
 
-    /// <summary>The last block is durable, and so is what it was written beside.</summary>
+    /// <summary>Records that the last block and its commit, if any, are durable.</summary>
     public void TookEffect()
     {
         var (sequence, offset, records) = _pending ?? throw new InvalidOperationException("no block is under way");
@@ -60,8 +65,10 @@ public sealed class JournalWriter
         }
     }
 
-    /// <summary>The commit did not take effect: the next block takes the place of the last one.</summary>
-    /// <remarks>Also when that one began a segment: a reader takes it for the newest, so what follows must be in it.</remarks>
+    /// <summary>Records that the commit did not take effect, so that the next block overwrites the last one.</summary>
+    /// <remarks>
+    /// If the dropped block started a segment, the next block must start it again, because readers treat it as the newest.
+    /// </remarks>
     public void Dropped()
     {
         if (_pending is { } dropped && dropped.Sequence > _sequence)

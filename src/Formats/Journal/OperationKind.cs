@@ -1,36 +1,38 @@
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>What was asked of the pool; the number on disk. A number is never given twice.</summary>
+/// <summary>The kind of a journaled operation. The values are stored on disk and must never be reused.</summary>
 public enum OperationKind : ushort
 {
-    /// <summary>A volume is made: LV, image, lease area, slot, final tags.</summary>
+    /// <summary>Creates a volume: LV, image, lease area, slot, then the final tags.</summary>
     Create = 1,
 
-    /// <summary>A volume goes: mark, every map, the extents.</summary>
+    /// <summary>Deletes a volume: marks it, checks all activation maps, then frees the extents.</summary>
     Remove = 2,
 
-    /// <summary>A thin volume gets extents: one commit, so it is never open.</summary>
+    /// <summary>Extends a thin volume. This is a single commit, so the operation is never open.</summary>
     Extend = 3,
 
-    /// <summary>A raw volume gets extents, zeros in them, then its capacity.</summary>
+    /// <summary>Extends a raw volume: allocates extents, zeroes them, then updates the capacity.</summary>
     ExtendRaw = 4,
 
-    /// <summary>A volume goes down into its parent: content, the child's parent, slots, then the volume itself.</summary>
+    /// <summary>
+    /// Merges a volume into its parent: copies the data, reparents the child, updates the slots, then deletes the volume.
+    /// </summary>
     Merge = 5,
 
-    /// <summary>The disk of a thin volume becomes larger: its header, then its slot.</summary>
+    /// <summary>Increases a thin volume's virtual size: in the qcow2 header, then in the slot.</summary>
     Resize = 6,
 
-    /// <summary>As <see cref="Remove"/>, with zeros over everything before the extents are given away.</summary>
+    /// <summary>Like <see cref="Remove"/>, but zeroes or discards the extents before freeing them.</summary>
     RemoveWiped = 7,
 }
 
-/// <summary>How an operation ended; the number on disk.</summary>
+/// <summary>The outcome of an operation. The values are stored on disk.</summary>
 public enum OperationOutcome : ushort
 {
-    /// <summary>All of it happened.</summary>
+    /// <summary>The operation completed.</summary>
     Done = 1,
 
-    /// <summary>Nothing of it is left that a user sees.</summary>
+    /// <summary>The operation was rolled back, as far as a user can see.</summary>
     Undone = 2,
 }

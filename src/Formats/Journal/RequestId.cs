@@ -3,19 +3,19 @@ using System.Security.Cryptography;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>R24: names one request for good: who asks, in which life of the asking program, its how-manieth.</summary>
-/// <param name="Host">The asking host's id; 0 for a person's command.</param>
-/// <param name="Life">Drawn when the asking program starts: its counter begins again then.</param>
-/// <param name="Counter">From 1.</param>
+/// <summary>R24: uniquely identifies a request by its host, the instance of the requesting process, and a counter.</summary>
+/// <param name="Host">The requesting host's id; 0 for a user's command.</param>
+/// <param name="Life">A random id of the requesting process, whose counter restarts with each run.</param>
+/// <param name="Counter">The request's number within that process, starting at 1.</param>
 public readonly record struct RequestId(int Host, Guid Life, ulong Counter)
 {
-    /// <summary>Whoever counts: one host in one life.</summary>
+    /// <summary>The client that the counter belongs to.</summary>
     public (int Host, Guid Life) Asker => (Host, Life);
 
     /// <summary>The journal reserves host 65535 for operations without a request id.</summary>
     public bool IsValid => Host is >= 0 and < ushort.MaxValue && Life != Guid.Empty && Counter > 0;
 
-    /// <summary><c>3.0f8fad5bd9cb469fa16570867728950e.17</c></summary>
+    /// <summary>Parses an id such as <c>3.0f8fad5bd9cb469fa16570867728950e.17</c>.</summary>
     public static bool TryParse(string? text, out RequestId id)
     {
         id = default;

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Formats.Journal;
 
-/// <summary>The first sector of a segment: whose it is, and what came before.</summary>
+/// <summary>The first sector of a journal segment: its epoch, its sequence number, and the end of the previous epoch's log.</summary>
 /// <remarks>
 /// Little-endian, one sector.
 /// <code>
@@ -12,9 +12,12 @@ namespace OvirtSpm.Formats.Journal;
 /// 56 u64 predecessor's epoch  64 u64 its segment's sequence  72 u32 where its log ends in there   76.. zero
 /// </code>
 /// </remarks>
-/// <param name="Sequence">Grows with every segment, whoever begins it.</param>
-/// <param name="BeginsEpoch">Written beside the takeover's text: it counts once that text is there.</param>
-/// <param name="PredecessorEnd">R18: where the log before this epoch ends; what landed behind it later is void. Null when there was none.</param>
+/// <param name="Sequence">Increases with every segment, across epochs.</param>
+/// <param name="BeginsEpoch">The segment was started by a takeover, and counts only if that takeover's commit took effect.</param>
+/// <param name="PredecessorEnd">
+/// R18: where the previous epoch's log ends; later writes beyond it are ignored. Null if there was no log, or this is not the epoch's first
+/// segment.
+/// </param>
 public sealed record SegmentHeader(Guid Pool, ulong Epoch, ulong Sequence, int Index, bool BeginsEpoch, JournalPosition? PredecessorEnd)
 {
     public const ulong Magic = 0x0A4745534A4D5053;

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>The bytes of one disk image: a file, a device, or a volume at its mapped places on a LUN.</summary>
+/// <summary>Read access to one disk image: a file, a device, or a volume's extents on a LUN.</summary>
 public interface IImageArea
 {
-    /// <summary>As it was when it was opened. What lies behind it does not exist.</summary>
+    /// <summary>The size when the image was opened. Reads must stay within it.</summary>
     long SizeBytes { get; }
 
     /// <summary>Any offset and length inside the area, aligned or not.</summary>

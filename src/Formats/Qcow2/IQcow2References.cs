@@ -1,14 +1,14 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Told of every part of an image that something in it points to.</summary>
+/// <summary>Receives every range of an image that its metadata refers to.</summary>
 internal interface IQcow2References
 {
-    /// <param name="copied">What the entry says of the cluster's refcount: that it is exactly 1, or not. Null where it says nothing.</param>
+    /// <param name="copied">The entry's COPIED flag, which claims a refcount of exactly 1. Null where the flag does not apply.</param>
     void Uses(long offsetBytes, long lengthBytes, bool? copied = null);
 
-    /// <summary>A cluster of guest data of the active layer.</summary>
+    /// <summary>Reports a guest data cluster of the active layer.</summary>
     void Maps(bool compressed);
 
-    /// <summary>Something that cannot be; what it points to is passed over. Whoever needs every reference throws.</summary>
+    /// <summary>Reports an invalid entry, whose target may be skipped. An implementation that needs every reference must throw.</summary>
     void Wrong(Qcow2Fault fault, string what);
 }

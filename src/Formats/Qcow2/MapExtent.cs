@@ -1,7 +1,7 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>A run of the virtual disk that is of one kind.</summary>
-/// <param name="Offset">Where it lies in the image, or in the data file; null where it has no place, or none that can be read as it is (compressed).</param>
+/// <summary>A range of the virtual disk with a uniform allocation status.</summary>
+/// <param name="Offset">The offset in the image or its data file. Null if the range has no cluster or is compressed.</param>
 public readonly record struct MapExtent(long Start, long Length, MapKind Kind, long? Offset);
 
 public enum MapKind

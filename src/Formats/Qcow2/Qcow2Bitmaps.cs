@@ -18,7 +18,7 @@ public static class Qcow2Bitmaps
 {
     private const int EntryBytes = 24, MostTableEntries = 1 << 27;
 
-    /// <returns>Empty where there are none, or where they are not valid any more.</returns>
+    /// <returns>Empty if there are no bitmaps, or the autoclear bit marks them as invalid.</returns>
     /// <exception cref="Qcow2Refused"/>
     public static async ValueTask<IReadOnlyList<Qcow2Bitmap>> ReadAsync(Qcow2Image image)
     {

@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace OvirtSpm.Formats.Qcow2;
 
 /// <summary>What a check of a whole image found.</summary>
-/// <param name="Corruptions">Things that can lose data: clusters in use that count as free, impossible entries.</param>
-/// <param name="Leaks">Clusters that count as used and that nothing points to: lost space, harmless.</param>
-/// <param name="Findings">The first of them, in words.</param>
+/// <param name="Corruptions">Errors that can lose data, such as invalid entries and refcounts that are too low.</param>
+/// <param name="Leaks">Clusters whose refcount is too high. They waste space, but are harmless.</param>
+/// <param name="Findings">Descriptions of the first few corruptions and leaks.</param>
 public sealed record ImageCheck(
     long Corruptions, long Leaks, long EndOffset, long TotalClusters, long AllocatedClusters, long CompressedClusters, bool Dirty, bool Corrupt, int Reads,
     ImmutableArray<string> Findings);
@@ -13,7 +13,7 @@ public sealed record ImageCheck(
 /// <summary>Counts every reference in an image and compares with its refcounts. Reads tables, never data; repairs nothing.</summary>
 public static class Qcow2Check
 {
-    /// <summary>4 bytes of memory each.</summary>
+    /// <summary>Limits memory use: the check needs 4 bytes per cluster.</summary>
     private const long MostClusters = 64 << 20;
 
     private const int MostSnapshotsAllowedFor = 1024;
@@ -40,7 +40,7 @@ public static class Qcow2Check
                 tally.Store(index * header.RefcountBlockEntries, block);
             }
         }
-        // Snapshots share L2 tables, and to count, each is read once for every snapshot.
+        // Snapshots share L2 tables, and counting references reads a table once per snapshot.
         image.Source.BudgetBytes += Math.Min(header.Snapshots, MostSnapshotsAllowedFor) * image.SizeBytes;
         await new Qcow2Walk(image, tally, eachTableOnce: false).RunAsync();
         tally.Compare();

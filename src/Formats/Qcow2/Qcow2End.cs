@@ -1,9 +1,9 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>How far an image reaches: everything in use lies before <see cref="EndOffset"/>.</summary>
-/// <param name="EndOffset">Whole clusters from the start of the image; up to a cluster more than a file has.</param>
-/// <param name="Reads">Reads of the image that it took.</param>
-/// <param name="Dirty">It was not closed, so its refcounts were not believed.</param>
+/// <summary>The end of an image: all clusters in use are below <see cref="EndOffset"/>.</summary>
+/// <param name="EndOffset">In bytes, rounded up to a cluster, so it can exceed the file size by less than one cluster.</param>
+/// <param name="Reads">The number of reads needed to find the end.</param>
+/// <param name="Dirty">The image was not closed cleanly, so its refcounts were not trusted.</param>
 public sealed record ImageEnd(long EndOffset, int Reads, bool Dirty, EndMethod Method);
 
 public enum EndMethod
@@ -11,16 +11,16 @@ public enum EndMethod
     /// <summary>Three reads: header, refcount table, the last refcount block.</summary>
     Refcounts,
 
-    /// <summary>All tables, because the refcounts cannot be believed.</summary>
+    /// <summary>A walk of all tables, because the refcounts cannot be trusted.</summary>
     Walk,
 }
 
 /// <summary>Finds the end of an image.</summary>
 /// <remarks>
-/// QEMU writes a refcount before the mapping that needs it, so refcounts may count too much, never too little, with three exceptions:
-/// lazy refcounts of an image that was not closed (10 MiB written, killed: 320 KiB by refcounts, 10.3 MiB in truth), an image with the
-/// corrupt bit, and refcounts that contradict the header. Then everything the image points to is looked at, and the higher one counts.
-/// An image that is open somewhere may be ahead of its bytes: there the write threshold is asked, not this.
+/// QEMU writes a refcount before the mapping that needs it, so refcounts can be too high but not too low. There are three exceptions: lazy
+/// refcounts after a crash (in one test, 320 KiB by refcounts and 10.3 MiB in fact), an image with the corrupt bit, and refcounts that
+/// contradict the header or the image size. In those cases all tables are walked, and the higher result is used. The metadata of an image
+/// that is open in QEMU may be outdated on disk, so running guests use the write threshold instead.
 /// </remarks>
 public static class Qcow2End
 {
@@ -56,7 +56,7 @@ public static class Qcow2End
 
         public void Maps(bool compressed)
         {
-            // Where data lie is told by Uses; how many there are does not matter here.
+            // Uses already reports the locations, and the number of clusters is irrelevant here.
         }
 
         public void Wrong(Qcow2Fault fault, string what) => throw new Qcow2Refused(fault, what);

@@ -3,14 +3,14 @@ using System.Text;
 
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>What the header extensions say. Names in them are strings somebody else wrote: they are told, and never opened.</summary>
+/// <summary>The header extensions. File names in them are untrusted: they are reported, but never opened.</summary>
 /// <remarks>
 /// Big-endian, from the end of the header: u32 type, u32 length, data padded to 8 bytes; type 0 ends. They may fill the first cluster up to
 /// the backing file's name.
 /// </remarks>
-/// <param name="BackingFile">Null: the image stands alone.</param>
-/// <param name="BitmapDirectory">Where it lies; null without bitmaps, and where the autoclear bit says that they are not valid.</param>
-/// <param name="LuksHeader">Where it lies.</param>
+/// <param name="BackingFile">Null if the image has no backing file.</param>
+/// <param name="BitmapDirectory">Null if there are no bitmaps, or the autoclear bit marks them as invalid.</param>
+/// <param name="LuksHeader">The location of the LUKS header, if any.</param>
 public sealed record Qcow2Extensions(
     string? BackingFile, string? BackingFormat, string? DataFile, BitmapDirectory? BitmapDirectory, (long Offset, long Length)? LuksHeader)
 {
@@ -118,5 +118,5 @@ public sealed record Qcow2Extensions(
     private static ulong U64(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt64BigEndian(bytes[at..]);
 }
 
-/// <summary>Where the list of persistent bitmaps lies.</summary>
+/// <summary>The location of the directory of persistent bitmaps.</summary>
 public sealed record BitmapDirectory(int Count, long OffsetBytes, int LengthBytes);

@@ -1,21 +1,21 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Feature bits of a version 3 header. An unknown incompatible bit refuses the image; unknown bits of the others change nothing for a reader.</summary>
+/// <summary>The incompatible feature bits of a version 3 header. An unknown bit rejects the image, unlike in the other two masks.</summary>
 [Flags]
 public enum Qcow2Incompatible : ulong
 {
     None = 0,
 
-    /// <summary>Refcounts may be behind the mappings: the image was not closed.</summary>
+    /// <summary>The image was not closed cleanly, so its refcounts may be outdated.</summary>
     Dirty = 1,
 
-    /// <summary>Somebody found damage in it; it must not be written.</summary>
+    /// <summary>The image is marked as corrupt and must not be written.</summary>
     Corrupt = 2,
 
-    /// <summary>Guest data lie in another file.</summary>
+    /// <summary>The guest data is in an external file.</summary>
     DataFile = 4,
 
-    /// <summary>Compressed with something else than zlib.</summary>
+    /// <summary>The compression type is not zlib.</summary>
     CompressionType = 8,
 
     /// <summary>L2 entries of 16 bytes with 32 sub-clusters each.</summary>

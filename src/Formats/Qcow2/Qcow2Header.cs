@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>The header of a qcow2 image, checked in itself: every value is one that a qcow2 can have.</summary>
+/// <summary>A qcow2 header whose fields have been validated, without reading what they point to.</summary>
 /// <remarks>
 /// Big-endian.
 /// <code>
@@ -14,7 +14,7 @@ namespace OvirtSpm.Formats.Qcow2;
 /// </remarks>
 public sealed record Qcow2Header
 {
-    /// <summary>What is read first: the header of any cluster size with the extensions QEMU writes.</summary>
+    /// <summary>The size of the first read, which covers the header and the extensions that QEMU writes.</summary>
     public const int FirstReadBytes = 4096;
 
     public required int Version { get; init; }
@@ -72,7 +72,7 @@ public sealed record Qcow2Header
     /// <summary>Virtual bytes that one L2 table maps.</summary>
     public long L2CoverageBytes => (long)L2Entries << ClusterBits;
 
-    /// <summary>L1 entries that the virtual size needs; the table may have more, for a snapshot's state of the machine.</summary>
+    /// <summary>The L1 entries that the virtual size needs. The table may have more, for a snapshot's VM state.</summary>
     public long NeededL1Entries => (VirtualSizeBytes / L2CoverageBytes) + (VirtualSizeBytes % L2CoverageBytes == 0 ? 0 : 1);
 
     public long L1Bytes => L1Entries * 8L;
@@ -84,6 +84,6 @@ public sealed record Qcow2Header
 
     public bool IsOnCluster(long offsetBytes) => (offsetBytes & (ClusterBytes - 1)) == 0;
 
-    /// <summary>Clusters that so many bytes touch.</summary>
+    /// <summary>Converts bytes to clusters, rounding up.</summary>
     public long ClustersOf(long bytes) => (bytes >> ClusterBits) + (IsOnCluster(bytes) ? 0 : 1);
 }

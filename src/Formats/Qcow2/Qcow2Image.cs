@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>An image whose header was read and believed. Nothing it names is opened.</summary>
+/// <summary>An image with a valid header. Its backing file and data file are never opened.</summary>
 public sealed class Qcow2Image
 {
     private Qcow2Image(Qcow2Source source, Qcow2Header header, Qcow2Extensions extensions) =>
@@ -15,12 +15,14 @@ public sealed class Qcow2Image
     /// <summary>Reads of the image so far.</summary>
     public int Reads => Source.Reads;
 
-    /// <summary>Clusters the image has; the last one may be in part behind its end.</summary>
+    /// <summary>The number of clusters in the image, including a partial last one.</summary>
     public long Clusters => Header.ClustersOf(SizeBytes);
 
     internal Qcow2Source Source { get; }
 
-    /// <param name="area">Declared to be a qcow2 image by whoever asks: what a guest can write never decides how it is read.</param>
+    /// <param name="area">
+    /// An image that the caller knows to be qcow2. The format must not be probed from data that a guest can write.
+    /// </param>
     /// <exception cref="Qcow2Refused"/>
     public static async ValueTask<Qcow2Image> OpenAsync(IImageArea area)
     {
@@ -36,11 +38,11 @@ public sealed class Qcow2Image
         return new Qcow2Image(source, header, Qcow2Extensions.Parse(header, bytes));
     }
 
-    /// <summary>May a table of so many entries of 8 bytes lie there?</summary>
+    /// <summary>Whether a table of 8-byte entries at this offset is cluster-aligned and within the image.</summary>
     internal bool MayHoldTable(ulong offset, long entries) =>
         offset <= long.MaxValue && Header.IsOnCluster((long)offset) && (long)offset <= SizeBytes - (entries * 8);
 
-    /// <summary>Do the structures that the header names lie inside the image, each for itself?</summary>
+    /// <summary>Checks that the structures that the header points to are within the image and do not overlap.</summary>
     /// <exception cref="Qcow2Refused"/>
     public void CheckLayout()
     {

@@ -2,12 +2,12 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Which parts of the virtual disk this image holds, and where. The backing file is not looked into.</summary>
+/// <summary>Maps the virtual disk to locations in one image, without its backing file.</summary>
 public static class Qcow2Map
 {
     private const int L1StepBytes = 64 << 10;
 
-    /// <returns>The whole virtual disk in order, neighbours of one kind joined.</returns>
+    /// <returns>Extents that cover the virtual disk in order, with contiguous ones of the same kind merged.</returns>
     /// <exception cref="Qcow2Refused"/>
     public static IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { });
 
@@ -28,7 +28,7 @@ public static class Qcow2Map
     /// <summary>For a file that is still arriving: the extents of each L2 table are returned before the next table is read.</summary>
     public static IAsyncEnumerable<MapExtent> ReadByTableAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { }, byTable: true);
 
-    /// <param name="compressed">Told where each compressed cluster lies, and how many bytes it may have.</param>
+    /// <param name="compressed">Called with the offset and maximum length of each compressed cluster.</param>
     internal static async IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image, Action<long, long> compressed, bool byTable = false)
     {
         image.CheckLayout();
@@ -102,7 +102,7 @@ public static class Qcow2Map
         {
             throw new Qcow2Refused(Qcow2Fault.BadEntry, $"an L2 table entry is not cluster-aligned: {entry:x16}");
         }
-        // In a data file a cluster may lie at 0; only the flag tells it from none.
+        // Offset 0 is valid in a data file, so only the COPIED flag distinguishes it from an unallocated cluster.
         var has = place != 0 || (header.HasDataFile && (entry & Qcow2L2.Copied) != 0);
         if (!header.HasExtendedL2)
         {
@@ -129,7 +129,7 @@ public static class Qcow2Map
                 : throw new Qcow2Refused(Qcow2Fault.Truncated, $"an L2 table at {offset} is beyond its end at {image.SizeBytes}");
     }
 
-    /// <returns>What is complete because <paramref name="next"/> does not continue it.</returns>
+    /// <returns>The previous extent if <paramref name="next"/> cannot be merged into it; otherwise null.</returns>
     private static MapExtent? Join(ref MapExtent? open, MapExtent next)
     {
         if (open is { } before && before.Kind == next.Kind && (before.Offset is { } offset ? next.Offset == offset + before.Length : next.Offset is null))

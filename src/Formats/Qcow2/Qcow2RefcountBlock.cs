@@ -3,10 +3,10 @@ using System.Numerics;
 
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>One block of refcounts: 1 &lt;&lt; order bits for each cluster; narrower than a byte, the first one is in the lowest bits.</summary>
+/// <summary>A refcount block: 1 &lt;&lt; order bits per cluster. Entries narrower than a byte start at the least significant bit.</summary>
 internal static class Qcow2RefcountBlock
 {
-    /// <param name="entries">Only the first so many are looked at.</param>
+    /// <param name="entries">The number of entries to examine, from the start of the block.</param>
     /// <returns>The last cluster of the block that is in use, −1 for none.</returns>
     public static long LastUsed(ReadOnlySpan<byte> block, int order, long entries)
     {

@@ -14,7 +14,7 @@ internal sealed class Qcow2RefcountTable
 
     public int Blocks => table.Length / 8;
 
-    /// <summary>At most 8 MiB, in one read.</summary>
+    /// <summary>Reads the whole table, at most 8 MiB, at once.</summary>
     public static async ValueTask<Qcow2RefcountTable> ReadAsync(Qcow2Image image)
     {
         var table = new byte[image.Header.RefcountTableBytes];
@@ -22,7 +22,7 @@ internal sealed class Qcow2RefcountTable
         return new Qcow2RefcountTable(image, table);
     }
 
-    /// <returns>0: no such block.</returns>
+    /// <returns>The block's offset, or 0 if it is not allocated.</returns>
     /// <exception cref="Qcow2Refused"/>
     public long BlockOffset(int index)
     {
@@ -37,8 +37,10 @@ internal sealed class Qcow2RefcountTable
             : throw new Qcow2Refused(Qcow2Fault.Truncated, $"refcount block {index} at {offset} is beyond its end at {image.SizeBytes}");
     }
 
-    /// <summary>The last cluster of the image that is counted as used, from the end: as a rule one block is read.</summary>
-    /// <returns><c>Cluster</c> −1: none. <c>Beyond</c>: clusters behind the end of the image are counted, too.</returns>
+    /// <summary>Searches backward for the image's last cluster with a nonzero refcount. This usually reads one block.</summary>
+    /// <returns>
+    /// <c>Cluster</c> is −1 if there is none. <c>Beyond</c> is true if clusters past the end of the image have refcounts.
+    /// </returns>
     public async ValueTask<(long Cluster, bool Beyond)> LastUsedAsync()
     {
         var perBlock = image.Header.RefcountBlockEntries;

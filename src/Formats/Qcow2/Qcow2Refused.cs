@@ -1,18 +1,18 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>An image that is not read further: what is wrong with it, and where.</summary>
+/// <summary>Thrown when a qcow2 image is invalid or unsupported.</summary>
 public sealed class Qcow2Refused(Qcow2Fault fault, string message) : Exception(message)
 {
     public Qcow2Fault Fault { get; } = fault;
 }
 
-/// <summary>Why an image is not believed. Each is a distinct fact about the bytes.</summary>
+/// <summary>Why a qcow2 image was rejected.</summary>
 public enum Qcow2Fault
 {
-    /// <summary>Other bytes stand where the magic has to: a raw image, another format, or nothing.</summary>
+    /// <summary>The magic is missing: the image is raw, empty or in another format.</summary>
     NotQcow2,
 
-    /// <summary>A structure lies, wholly or in part, behind the end of the image.</summary>
+    /// <summary>A structure is wholly or partly beyond the end of the image.</summary>
     Truncated,
 
     UnknownVersion,
@@ -24,7 +24,7 @@ public enum Qcow2Fault
     BadRefcountWidth,
     BadHeader,
 
-    /// <summary>The place or size of a table is impossible: not on a cluster, too large, or over another structure.</summary>
+    /// <summary>A table is misaligned, too large, or overlaps another structure.</summary>
     BadTable,
 
     BadExtension,
@@ -37,6 +37,6 @@ public enum Qcow2Fault
     /// <summary>An entry of a table has an impossible value.</summary>
     BadEntry,
 
-    /// <summary>More metadata than an image of this size can have: tables that are reached many times over.</summary>
+    /// <summary>A limit on work was exceeded: the same tables are referenced too often, or there are too many clusters to check.</summary>
     TooMuchMetadata,
 }

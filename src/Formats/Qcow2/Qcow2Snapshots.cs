@@ -43,7 +43,9 @@ internal static class Qcow2Snapshots
         }
     }
 
-    /// <summary>Each snapshot counts with its own size: after a rollback it may be far larger than the disk.</summary>
+    /// <summary>
+    /// Sums the snapshots' own virtual sizes and saved memory. After a rollback, a snapshot may be far larger than the disk.
+    /// </summary>
     public static async Task<long> ContentBytesAsync(Qcow2Image image)
     {
         var entry = new byte[EntryBytes + SizesBytes];

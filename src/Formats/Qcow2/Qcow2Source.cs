@@ -1,13 +1,17 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Counted reads of an image. Behind its end are zeros, as QEMU sees them: the last cluster of a file need not be whole.</summary>
+/// <summary>
+/// Reads an image within a budget. As in QEMU, reads beyond the end return zeros, since a file's last cluster may be partial.
+/// </summary>
 internal sealed class Qcow2Source(IImageArea area)
 {
     private const long FreeBytes = 64 << 20;
 
     public long SizeBytes => area.SizeBytes;
 
-    /// <summary>No image has more metadata than itself. One whose tables point to each other over and over would be read without end.</summary>
+    /// <summary>
+    /// The most bytes to read. Valid metadata is smaller than its image, but tables that are referenced repeatedly could take forever.
+    /// </summary>
     public long BudgetBytes { get; set; } = FreeBytes + area.SizeBytes;
 
     public int Reads { get; private set; }

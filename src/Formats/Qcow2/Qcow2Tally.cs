@@ -14,7 +14,7 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
 
     public long Compressed { get; private set; }
 
-    /// <summary>Clusters up to the last one that is in use or counts as used.</summary>
+    /// <summary>The number of clusters up to and including the last that is referenced or has a nonzero refcount.</summary>
     public long Last { get; private set; }
 
     public List<string> Findings { get; } = [];
@@ -59,7 +59,7 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
         }
         if (copied is { } says && says != (stored[first] == 1))
         {
-            // The flag says "write in place": with a refcount above 1 that would write into a snapshot.
+            // COPIED permits writing in place, which with a refcount above 1 would modify a snapshot.
             Wrong(Qcow2Fault.BadEntry,
                 $"the entry for the cluster at {offsetBytes} indicates that its refcount is {(says ? "" : "not ")}1, but it is " +
                 $"{stored[first]}");

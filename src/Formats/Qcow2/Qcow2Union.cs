@@ -1,18 +1,17 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>How far an image can reach when it has taken in what the one above it holds.</summary>
+/// <summary>Computes an upper bound on an image's size after its overlay is merged into it.</summary>
 /// <remarks>
-/// A cluster that it has is written where it is; only what it lacks comes on top, and QEMU puts that into gaps or behind the end. On top
-/// come tables: an L2 table for each range that had none, refcount blocks, and an L1 table and bitmaps, which are written anew. Where an
-/// internal snapshot shares the clusters, every one that is written is a new one.
+/// Existing clusters are overwritten in place, so only missing ones need space. Metadata adds new L2 tables and refcount blocks, and a
+/// rewritten L1 table and bitmaps. If the image has internal snapshots, every written cluster counts as new.
 /// </remarks>
 public static class Qcow2Union
 {
-    /// <summary>A larger refcount table, and the bitmap directory.</summary>
+    /// <summary>Extra clusters for a larger refcount table and the bitmap directory.</summary>
     private const int Spare = 4;
 
-    /// <param name="capacityBytes">The disk that the lower image will have.</param>
-    /// <returns>At most; whole clusters from the start of the lower image.</returns>
+    /// <param name="capacityBytes">The virtual size of the lower image after the merge.</param>
+    /// <returns>The highest possible end of the lower image, in bytes and cluster-aligned.</returns>
     /// <exception cref="Qcow2Refused"/>
     public static async ValueTask<long> EndAsync(IImageArea upper, IImageArea lower, long capacityBytes)
     {
@@ -42,7 +41,7 @@ public static class Qcow2Union
         return bytes;
     }
 
-    /// <summary>Clusters and L2 tables of the lower image that have to be made for what the upper one holds.</summary>
+    /// <summary>Counts the clusters and L2 tables that the lower image may have to allocate for the upper one's contents.</summary>
     private static async ValueTask<(long Data, long Tables)> MissingAsync(Qcow2Image upper, Qcow2Image lower)
     {
         var header = lower.Header;
@@ -55,7 +54,7 @@ public static class Qcow2Union
             {
                 continue;
             }
-            // Zeros of whole clusters are a flag in the table.
+            // Whole zero clusters need only a flag in the L2 table.
             var isFlag = extent.Kind == MapKind.Zero && header.Version > 2 && header.IsOnCluster(extent.Start) && header.IsOnCluster(extent.Length);
             var to = header.ClustersOf(extent.Start + extent.Length);
             for (var at = Math.Max(done, extent.Start >> header.ClusterBits); at < to;)
@@ -80,7 +79,7 @@ public static class Qcow2Union
         return (data, tables);
     }
 
-    /// <summary>Clusters that are written in place.</summary>
+    /// <summary>The ranges of virtual clusters that can be overwritten in place.</summary>
     private static async IAsyncEnumerable<(long First, long End)> Places(Qcow2Image image)
     {
         if (image.Header.Snapshots > 0)

@@ -3,12 +3,14 @@ using System.Buffers.Binary;
 namespace OvirtSpm.Formats.Qcow2;
 
 /// <summary>Goes through everything an image points to: header, L1 and L2 tables of all snapshots, bitmaps, LUKS header, refcounts.</summary>
-/// <param name="eachTableOnce">An L2 table shared by snapshots is read for the first of them only; enough for all but counting.</param>
+/// <param name="eachTableOnce">
+/// Read an L2 table only once, even if snapshots share it. This is enough unless references are being counted.
+/// </param>
 internal sealed class Qcow2Walk(Qcow2Image image, IQcow2References sink, bool eachTableOnce)
 {
     private const int TableStepBytes = 512 << 10;
 
-    /// <summary>64 MiB of memory at the most. Beyond it tables are read again, which the budget of reads ends.</summary>
+    /// <summary>Limits the visited set to about 64 MiB. Further tables may be reread, until the read budget runs out.</summary>
     private const int MostTablesRemembered = 2 << 20;
 
     private readonly Qcow2Header header = image.Header;
@@ -104,7 +106,7 @@ internal sealed class Qcow2Walk(Qcow2Image image, IQcow2References sink, bool ea
             {
                 continue;
             }
-            // With a data file the offset is one of that file; of this image nothing is used.
+            // With a data file, the offset refers to that file and uses no cluster of this image.
             if (header.HasDataFile || Use(offset, header.ClusterBytes, active ? (entry & Qcow2L2.Copied) != 0 : null, "cluster"))
             {
                 Map(active, compressed: false);

@@ -2,21 +2,21 @@ using System.IO.Compression;
 
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Is all that the disk reads inside the file? QEMU reads what was cut off as zeros, and says nothing.</summary>
+/// <summary>Checks that all of the disk's data is within the file. QEMU silently reads a truncated part as zeros.</summary>
 /// <remarks>
-/// <see cref="Qcow2End"/> counts whole clusters, and the last one of a good file need not be whole: tables, compressed clusters and
-/// sub-clusters end where they end. So here each place counts with the bytes that it has.
+/// <see cref="Qcow2End"/> counts whole clusters, but a valid file may end in mid-cluster, after a table, a compressed cluster or a
+/// subcluster. This check therefore uses exact byte ranges.
 /// </remarks>
 static class Qcow2Whole
 {
     const int Sector = 512;
 
-    /// <exception cref="Qcow2Refused">A part is missing, or the tables cannot be believed.</exception>
+    /// <exception cref="Qcow2Refused">The file is truncated or its tables are invalid.</exception>
     public static async ValueTask CheckAsync(Qcow2Image image, IImageArea area)
     {
         await Qcow2End.FindAsync(area);
         var last = (Offset: 0L, Bytes: 0L);
-        // Told in sectors: of the last one a single byte may be all that it needs.
+        // A compressed cluster's length is stored in sectors, and it may use only one byte of the last.
         await foreach (var extent in Qcow2Map.ReadAsync(image, (at, bytes) =>
         {
             Need(at, Math.Max(1, bytes - Sector + 1));
@@ -45,7 +45,10 @@ static class Qcow2Whole
             new(Qcow2Fault.Truncated, $"disk data, at least {bytes} bytes at {at}, would be beyond its end at {image.SizeBytes}");
     }
 
-    /// <summary>QEMU unpacks zeros behind the end of the file, too, and takes what comes of it. A zstd cluster it refuses.</summary>
+    /// <summary>
+    /// Whether the bytes inflate to a full cluster. QEMU would pad a truncated zlib cluster with zeros and accept the result; a truncated
+    /// zstd cluster it rejects by itself.
+    /// </summary>
     static async ValueTask<bool> IsClusterAsync(Qcow2Image image, long offset, int bytes)
     {
         var packed = new byte[bytes];

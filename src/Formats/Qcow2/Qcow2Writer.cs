@@ -2,12 +2,12 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Makes a new qcow2 image from the front to the back, in one pass: only what is written takes space, and the rest is the image's below it.</summary>
+/// <summary>Writes a new qcow2 image in one sequential pass. Ranges that are skipped stay unallocated.</summary>
 /// <remarks>
 /// <code>
-/// header | L1 table | clusters, and behind those of each 512 MiB of the disk their L2 table | refcount blocks | refcount table
+/// header | L1 table | for each 512 MiB of the disk: data clusters, L2 table | refcount blocks | refcount table
 /// </code>
-/// Every cluster is used once, so the counts are known at the end. Until then the file has no header and is no image.
+/// Every refcount is 1, so the refcounts can be generated at the end. The header is written last; until then the file is not a valid image.
 /// </remarks>
 public sealed class Qcow2Writer
 {
@@ -22,8 +22,8 @@ public sealed class Qcow2Writer
     private long end, reached;
     private int table = -1;
 
-    /// <param name="file">Empty, and can be written at any place.</param>
-    /// <param name="sizeBytes">Of the disk.</param>
+    /// <param name="file">An empty, seekable stream.</param>
+    /// <param name="sizeBytes">The virtual size.</param>
     public Qcow2Writer(Stream file, long sizeBytes)
     {
         (this.file, this.sizeBytes) = (file, sizeBytes);
@@ -44,8 +44,8 @@ public sealed class Qcow2Writer
         BinaryPrimitives.WriteUInt32BigEndian(cluster[HeaderBytes..], isIncrement ? Qcow2Extensions.Increment : 0);
     }
 
-    /// <param name="offsetBytes">On a cluster, and behind everything that was written before.</param>
-    /// <param name="data">Whole clusters, or what the disk has of the last one.</param>
+    /// <param name="offsetBytes">Must be cluster-aligned, and beyond all earlier writes.</param>
+    /// <param name="data">Whole clusters, except at the end of the disk.</param>
     public async Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
     {
         Advance(offsetBytes, data.Length);
@@ -64,7 +64,7 @@ public sealed class Qcow2Writer
         }
     }
 
-    /// <summary>Reads as zeros, whatever is below.</summary>
+    /// <summary>Marks a range as reading zeros, regardless of any backing file.</summary>
     /// <inheritdoc cref="WriteAsync"/>
     public async Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop)
     {
@@ -76,13 +76,13 @@ public sealed class Qcow2Writer
         }
     }
 
-    /// <summary>From here on the file is an image.</summary>
+    /// <summary>Writes the remaining metadata and the header, which makes the file a valid image.</summary>
     public async Task FinishAsync(CancellationToken stop)
     {
         await CloseTableAsync(stop);
         var used = end / ClusterBytes;
         var (blocks, tables) = (0L, 0L);
-        // The counts are counted, too.
+        // Iterate, because the refcount blocks and table need refcounts too.
         while (blocks * CountsPerBlock < used + blocks + tables || tables * TableEntries < blocks)
         {
             blocks = Pieces(used + blocks + tables, CountsPerBlock);
@@ -109,7 +109,7 @@ public sealed class Qcow2Writer
         await file.FlushAsync(stop);
     }
 
-    /// <summary><see cref="Qcow2Header"/> has the places.</summary>
+    /// <summary>Builds the header; see <see cref="Qcow2Header"/> for the layout.</summary>
     private byte[] Header(long refcountTable, int refcountTableClusters)
     {
         var header = new byte[ClusterBytes];

@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>How large the LV of a volume may and should be. Everything in bytes, results whole extents.</summary>
+/// <summary>Size rules for a volume's LV. All sizes are in bytes, and LV sizes are whole extents.</summary>
 /// <remarks>
 /// <code>
 /// capacity GiB    1      2     10    22     100   8192
@@ -35,7 +35,7 @@ public static class CowSizes
         Math.Min(nominalBytes * FragmentationFactor, nominalBytes + LargestFragmentationBytes);
 
     /// <summary>The size to reduce a volume to (or to copy it into) when its content needs <paramref name="requiredBytes"/>.</summary>
-    /// <param name="isLeaf">A leaf is written on, so it gets one chunk of room; nothing is added to an internal volume.</param>
+    /// <param name="isLeaf">A leaf is writable, so it gets one extra chunk; an internal volume does not.</param>
     public static long OptimalBytes(
         long requiredBytes, long capacityBytes, bool isLeaf, long chunkBytes = GrowthPolicy.OvirtChunkBytes, long extentBytes = DomainLimits.ExtentBytes) =>
         Math.Min(

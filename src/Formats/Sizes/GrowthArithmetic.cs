@@ -1,16 +1,16 @@
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>Where a watermark and a chunk come from: what was measured, what follows from it, and which bounds there are.</summary>
+/// <summary>A watermark and a chunk size, with the measurements and limits from which they were computed.</summary>
 /// <remarks>
 /// <code>
 /// awaited    = factor × rate × latency, at most the maximum chunk      watermark = max(minimum watermark, awaited)
 /// lasting    = rate × span, at most the maximum chunk                  chunk     = max(minimum chunk, lasting, watermark), whole extents
 /// </code>
 /// </remarks>
-/// <param name="BytesPerSecond">0: not measured yet.</param>
-/// <param name="Latency">Slowest of the recent extends; zero: none yet.</param>
-/// <param name="Factor">Of safety.</param>
-/// <param name="AwaitedBytes">What the guest may write until an extend is in use, times the factor.</param>
+/// <param name="BytesPerSecond">The guest's write rate; 0 if not measured yet.</param>
+/// <param name="Latency">The latency of the slowest recent extend; zero if there was none.</param>
+/// <param name="Factor">The safety factor.</param>
+/// <param name="AwaitedBytes">What the guest may write while an extend is pending, times the factor.</param>
 /// <param name="WatermarkBytes">Free space at which an extend is requested; headroom raises it after the chunk is calculated.</param>
 /// <param name="Span">For how long a chunk should last.</param>
 /// <param name="LastingBytes">What the guest writes in that time.</param>

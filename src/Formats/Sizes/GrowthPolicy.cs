@@ -2,33 +2,32 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>L2: how large a thin volume begins, by how much it grows and how early it asks. Pure arithmetic, no clock.</summary>
+/// <summary>
+/// L2: computes a thin volume's initial size, the size of each extend, and when to request it. It does no I/O and reads no clock.
+/// </summary>
 /// <remarks>
-/// <b>Watermark</b>: the free space left when the extend is asked for. Until the answer is in use the guest writes
-/// rate × latency more, so <c>watermark = max(minimum, factor × rate × latency)</c>.
-/// <b>Chunk</b>: what one extend adds. It should keep the guest going for a while, so that commits stay few, and it must add more
-/// than a watermark, or the new threshold lies behind the guest again:
-/// <c>chunk = max(minimum, rate × span, watermark)</c>, rounded up to extents, at most the maximum chunk.
+/// <b>Watermark</b>: the free space at which an extend is requested. The guest writes another rate × latency before it takes effect, so
+/// <c>watermark = max(minimum, factor × rate × latency)</c>.
+/// <b>Chunk</b>: what one extend adds. It should last a while, to keep commits rare, and be at least a watermark, or the guest may already
+/// be past the new threshold: <c>chunk = max(minimum, rate × span, watermark)</c>, rounded up to extents, at most the maximum chunk.
 /// <b>Headroom</b> then raises the watermark, not the chunk, so that a writing guest outlasts a change of the SPM.
-/// <b>Target</b>: <c>max(size + chunk, written + watermark + 1 extent)</c>, rounded up, at most oVirt's maximum for the capacity.
+/// <b>Target</b>: <c>max(size + chunk, written + watermark + 1 extent)</c>, rounded up, at most the ceiling of <see cref="Plan"/>.
 /// <b>Threshold</b>: target − watermark.
-/// <para>
-/// Worked example, our policy, a guest at 400 MiB/s, an extend that takes 10 ms at worst, an LV of 1 GiB:
-/// rate × latency = 4 MiB, × 4 = 16 MiB, below the minimum, so the watermark is 64 MiB (160 ms of writing, 16 times the latency).
-/// rate × span = 400 MiB/s × 1 s = 400 MiB = 3.125 extents, so the chunk is 4 extents, 512 MiB. Target 1.5 GiB, threshold 1.4375 GiB.
-/// The guest asks about once a second. Idle it would have got one extent, 128 MiB.
-/// The highest rate without reaching the end is watermark ÷ latency = 6400 MiB/s, before any rate was ever measured;
-/// oVirt's own: 2048 MiB ÷ 1.15 s = 1780 MiB/s, with 20 times the space.
-/// </para>
+/// <para> Example without headroom: the default policy, a guest at 400 MiB/s, extends that take at most 10 ms, and a 1 GiB LV. 4 × rate ×
+/// latency = 16 MiB is below the minimum, so the watermark is 64 MiB (160 ms of writing). rate × span = 400 MiB = 3.125 extents, so the
+/// chunk is 512 MiB. The target is 1.5 GiB and the threshold 1.4375 GiB, giving about one extend per second. An idle guest would get one
+/// extent, 128 MiB. Even before a rate is measured, a guest can write watermark ÷ latency = 6400 MiB/s without reaching the end. oVirt
+/// allows 2048 MiB ÷ 1.15 s = 1780 MiB/s, with 20 times the space. </para>
 /// </remarks>
-/// <param name="Name">For people and logs.</param>
+/// <param name="Name">The display name.</param>
 /// <param name="InitialBytes">Size of a new thin volume's LV.</param>
 /// <param name="MinimumChunkBytes">The least one extend adds.</param>
-/// <param name="MaximumChunkBytes">The most one extend adds (more only when the guest is already further), and the highest watermark
-/// without headroom.</param>
+/// <param name="MaximumChunkBytes">
+/// The most that one extend adds, unless the write position or headroom needs more; also the highest watermark without headroom.
+/// </param>
 /// <param name="ChunkSpan">For how long a chunk should last at the measured rate; zero: the chunk does not depend on it.</param>
-/// <param name="MinimumWatermarkBytes">The least free space at which is asked.</param>
-/// <param name="LatencyFactor">How many times rate × latency the watermark is; 0: it does not depend on them.</param>
+/// <param name="MinimumWatermarkBytes">The lower bound of the watermark.</param>
+/// <param name="LatencyFactor">The watermark as a multiple of rate × latency; 0 for a fixed watermark.</param>
 /// <param name="ExtentBytes">The group's extent size.</param>
 public sealed record GrowthPolicy(
     string Name,
@@ -52,15 +51,15 @@ public sealed record GrowthPolicy(
         MinimumWatermarkBytes: DomainLimits.ExtentBytes / 2,
         LatencyFactor: 4);
 
-    /// <summary>For how long a writing guest has space without an SPM.</summary>
+    /// <summary>How long a writing guest should be able to continue without an SPM.</summary>
     public static readonly TimeSpan HeadroomSpan = TimeSpan.FromSeconds(15);
 
     private const long MaximumHeadroomBytes = 8L << 30;
 
-    /// <summary>One disk gets this part of the spare space at most, so that all headroom shrinks as the pool fills.</summary>
+    /// <summary>One disk gets at most a quarter of the spare space, so that all headroom shrinks as the pool fills.</summary>
     private const int SpareShares = 4;
 
-    /// <summary>Rates and latencies beyond these are faults of the measurement, not of the guest.</summary>
+    /// <summary>Higher rates and latencies are measurement errors, and are clamped.</summary>
     private const double HighestRate = 1L << 40;
     private static readonly TimeSpan LongestLatency = TimeSpan.FromMinutes(1);
 
@@ -72,12 +71,12 @@ public sealed record GrowthPolicy(
     public static long HeadroomBytes(double sustainedBytesPerSecond, long spareBytes) => (long)Math.Min(
         Rate(sustainedBytesPerSecond) * HeadroomSpan.TotalSeconds, Math.Clamp(spareBytes / SpareShares, 0, MaximumHeadroomBytes));
 
-    /// <param name="sizeBytes">What the LV has now.</param>
-    /// <param name="maximumBytes">What it may have at most: <see cref="CowSizes.MaximumBytes"/>.</param>
-    /// <param name="bytesPerSecond">Measured write rate; 0 when unknown. What is no rate (negative, not a number) counts as 0.</param>
+    /// <param name="sizeBytes">The LV's current size.</param>
+    /// <param name="maximumBytes">The size limit, such as <see cref="CowSizes.MaximumBytes"/>.</param>
+    /// <param name="bytesPerSecond">The measured write rate. 0, a negative value or NaN means unknown.</param>
     /// <param name="latency">Measured time from event to usable space, a high percentile; zero when unknown.</param>
     /// <param name="writtenBytes">How far the guest has written or wants to write; 0 when unknown.</param>
-    /// <returns>The next size, also when the volume has room: the caller decides when to ask.</returns>
+    /// <returns>The next size, even if the volume still has room; the caller decides when to request it.</returns>
     public GrowthStep Next(
         long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long writtenBytes = 0, long headroomBytes = 0)
     {
@@ -91,7 +90,7 @@ public sealed record GrowthPolicy(
         return new GrowthStep(target, Threshold(target, maximumBytes, weighed.WatermarkBytes));
     }
 
-    /// <summary>Where the threshold goes for a volume that stays as large as it is; null at the maximum.</summary>
+    /// <summary>The write threshold for a volume at its current size; null at the maximum.</summary>
     public long? ThresholdBytes(long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long headroomBytes = 0) =>
         Threshold(sizeBytes, maximumBytes, Weigh(bytesPerSecond, latency, headroomBytes).WatermarkBytes);
 
@@ -109,10 +108,10 @@ public sealed record GrowthPolicy(
             isBeyond && threshold is { } usual ? Math.Max(usual, sizeBytes - (sizeBytes / 32)) : threshold);
     }
 
-    /// <summary>The free space at which is asked.</summary>
+    /// <summary>The free space at which an extend is requested, without headroom.</summary>
     public long WatermarkBytes(double bytesPerSecond, TimeSpan latency) => Weigh(bytesPerSecond, latency).WatermarkBytes;
 
-    /// <summary>Watermark and chunk for what was measured, with every figure that they come from.</summary>
+    /// <summary>Computes the watermark and the chunk, with all intermediate values.</summary>
     public GrowthArithmetic Weigh(double bytesPerSecond, TimeSpan latency, long headroomBytes = 0)
     {
         var rate = Rate(bytesPerSecond);

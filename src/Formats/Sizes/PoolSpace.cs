@@ -2,28 +2,28 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>A pool's space at one moment, and what its rules say of it. Pure arithmetic.</summary>
+/// <summary>A snapshot of a pool's space, and the limits that follow from its space rules.</summary>
 /// <remarks>
 /// <code>
 /// 0                        allocated                             size − reserve      size
 /// |========================|                                     |                   |
 ///                           creations, maintenance ------------>|
-///                           persons' extends ----------------------------->| half
+///                           manual extends ------------------------------->| half
 ///                           guests' extends ------------------------------------------>|
 /// </code>
 /// </remarks>
-/// <param name="SizeBytes">All that volumes can have: without the special volumes.</param>
-/// <param name="FreeBytes">What this host could give away as SPM.</param>
-/// <param name="PromisedBytes">What the volumes come to when each is as large as it can become.</param>
+/// <param name="SizeBytes">The capacity available to volumes, excluding the special volumes.</param>
+/// <param name="FreeBytes">The space that this host could allocate as SPM.</param>
+/// <param name="PromisedBytes">The provisioned space: the total size of the volumes when fully grown.</param>
 public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long PromisedBytes, SpaceTags Rules, long ExtentBytes)
 {
     private const int MarginPercent = 5;
     private const long LargestMarginBytes = 4L << 30;
 
-    /// <summary>Not allocated either, on devices that this host does not see: it gives nothing of it.</summary>
+    /// <summary>Free space on devices that this host cannot see, and so cannot allocate.</summary>
     public long UnseenBytes { get; init; }
 
-    /// <summary>A counter of what guests have been given. Null where they take space without asking.</summary>
+    /// <summary>A running total of the space allocated to guests. Null on storage where guests allocate without extend requests.</summary>
     public long? GuestBytes { get; init; }
 
     /// <summary>A volume is being created, merged or removed.</summary>
@@ -31,7 +31,7 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
 
     public long AllocatedBytes => SizeBytes - FreeBytes - UnseenBytes;
 
-    /// <summary>Kept for running guests: whole extents, never more than the pool.</summary>
+    /// <summary>The space reserved for running guests: whole extents, at most the pool's size.</summary>
     public long ReserveBytes => Reserve(SizeBytes, Rules, ExtentBytes);
 
     /// <summary>R46: what maintenance may still allocate; negative once guests have used part of their reserve.</summary>
@@ -41,10 +41,10 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     public long SpareBytes =>
         Math.Max(0, Math.Min((long)((Int128)SizeBytes * Rules.WarnPercent / 100) - AllocatedBytes, FreeBytes - ReserveBytes));
 
-    /// <summary>The most that may be promised; null: no limit.</summary>
+    /// <summary>The overcommit limit on <see cref="PromisedBytes"/>; null if there is none.</summary>
     public long? PromiseLimitBytes => Rules.OvercommitPercent is { } percent ? (long)((Int128)SizeBytes * percent / 100) : null;
 
-    /// <summary>How much of it is to stay free when this one has taken what it wants.</summary>
+    /// <summary>The bytes that must remain free after an allocation for this purpose.</summary>
     public static long Floor(SpaceUse use, long sizeBytes, SpaceTags rules, long extentBytes) => use switch
     {
         SpaceUse.Maintenance when rules is { ReservePercent: 0, ReserveMib: 0 } =>

@@ -9,7 +9,7 @@ public enum SizeError
     Zero,
     Negative,
 
-    /// <summary>Letters behind the number that are not K, M, G or T.</summary>
+    /// <summary>The number has an unrecognized suffix.</summary>
     UnknownUnit,
 
     /// <summary>A fraction of a byte, e.g. "1.5" without a unit.</summary>

@@ -2,8 +2,10 @@ using System.Globalization;
 
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>Sizes as people write them: <c>8G</c>, <c>512M</c>, <c>1.5T</c>, <c>1048576</c>.</summary>
-/// <remarks>A bare number is bytes; K, M, G and T are powers of 1024, in either case, with or without "iB". "GB" is refused: half of its readers mean 10^9.</remarks>
+/// <summary>Parses and formats human-readable sizes: <c>8G</c>, <c>512M</c>, <c>1.5T</c>, <c>1048576</c>.</summary>
+/// <remarks>
+/// A bare number is bytes. K, M, G and T are powers of 1024, in either case, with or without "iB". "GB" is rejected as ambiguous.
+/// </remarks>
 public static class SizeText
 {
     private const int LongestText = 32;
@@ -51,7 +53,7 @@ public static class SizeText
             return SizeError.NotWholeBytes;
         }
 
-        // Rounded up, and at most one byte of it: nobody who asks for 0.1G gets less than that.
+        // Round a fractional byte up, so that a size such as 0.1G is never less than requested.
         bytes = (long)Math.Min(decimal.Ceiling(exact), maximumBytes);
         return SizeError.None;
     }
@@ -73,7 +75,7 @@ public static class SizeText
         };
     }
 
-    /// <returns>For people: "8 GiB", "1.5 TiB", "137 MiB"; at most two digits behind the point, never rounded up, exact bytes below 1 KiB.</returns>
+    /// <returns>A size such as "8 GiB" or "1.5 TiB", truncated to two decimals; exact bytes below 1 KiB.</returns>
     public static string Format(long bytes)
     {
         if (bytes is > -1024 and < 1024)
@@ -89,7 +91,7 @@ public static class SizeText
             unit++;
         }
 
-        // Truncated: "8 GiB free" must not be said of 7.999 GiB.
+        // Truncate, so that 7.999 GiB of free space is not reported as 8 GiB.
         return (decimal.Truncate(value * 100) / 100).ToString("0.##", CultureInfo.InvariantCulture) + " " + Units[unit] + "iB";
     }
 

@@ -1,17 +1,17 @@
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>How near its end a pool's space is; the higher, the worse.</summary>
+/// <summary>How close a pool is to full, in increasing order of severity.</summary>
 public enum SpaceLevel
 {
     Ample,
 
-    /// <summary>More than the warning percentage is allocated.</summary>
+    /// <summary>The allocation has reached the warning percentage.</summary>
     Low,
 
-    /// <summary>At the rate at which it is being allocated nothing is left soon.</summary>
+    /// <summary>At the current growth rate, the pool will soon be full.</summary>
     Soon,
 
-    /// <summary>Only what is kept for running guests is left.</summary>
+    /// <summary>Only the reserve for running guests is left.</summary>
     Reserve,
 
     /// <summary>Nothing is left: the next guest that needs space pauses.</summary>

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>Who asks for extents. When space runs out, the first is refused first.</summary>
+/// <summary>The purpose of an allocation. As space runs out, they are refused in this order.</summary>
 public enum SpaceUse
 {
     /// <summary>R46: merges, moves, drains, trims and backups. They leave the reserve, or a margin if none is set.</summary>
@@ -9,9 +9,9 @@ public enum SpaceUse
     /// <summary>New volumes, snapshots, copies: they leave all of the reserve.</summary>
     Creation,
 
-    /// <summary>What a person asks for a volume that is there: leaves half of the reserve.</summary>
+    /// <summary>A manual extend of an existing volume, which leaves half of the reserve.</summary>
     Person,
 
-    /// <summary>A running guest, and what was promised before: may take everything.</summary>
+    /// <summary>An extend for a running guest, or the completion of one that was already accepted. It may use all free space.</summary>
     Guest,
 }

@@ -1,18 +1,18 @@
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>Follows a pool's space: how fast it is taken, and when that is to be said. Pure: state and measurement to state.</summary>
+/// <summary>Tracks a pool's growth rate and warning level. Each measurement produces a new immutable state.</summary>
 /// <remarks>
-/// Only the growth of guests counts: what an operator allocates once is no rate.
-/// The rate is averaged over about five minutes, so that one extend is no trend: a chunk of 2.5 GiB in one second counts as 8.5 MiB/s.
-/// A level is left only when space is clearly better than what it was entered at, so that it is said once per crossing and not at each extend.
+/// Only guests' growth counts toward the rate, not one-time allocations by an operator. The rate is averaged over about five minutes, so a
+/// single 2.5 GiB extend adds only 8.5 MiB/s. Levels have hysteresis, so that a warning is reported once per crossing rather than at each
+/// extend.
 /// </remarks>
-/// <param name="BytesPerSecond">By which guests grow; never negative.</param>
+/// <param name="BytesPerSecond">The guests' average growth rate; never negative.</param>
 /// <param name="At">When the last measurement was made.</param>
 public sealed record SpaceWatch(SpaceLevel Level, double BytesPerSecond, long AllocatedBytes, TimeSpan At, bool IsMeasured)
 {
     public static readonly TimeSpan Window = TimeSpan.FromMinutes(5);
 
-    /// <summary>Less time than this to the end is worth a warning: a person can still do something.</summary>
+    /// <summary>Warn when the pool will be full within this time, while an operator can still act.</summary>
     public static readonly TimeSpan SoonLimit = TimeSpan.FromHours(1);
 
     public static readonly SpaceWatch Start = new(SpaceLevel.Ample, 0, 0, TimeSpan.Zero, IsMeasured: false);
@@ -21,11 +21,13 @@ public sealed record SpaceWatch(SpaceLevel Level, double BytesPerSecond, long Al
 
     private PoolSpace Last { get; init; }
 
-    /// <summary>Null while nothing is allocated.</summary>
+    /// <summary>
+    /// The time until the pool is full at the current rate; null if it is not growing, or that would take ten years or more.
+    /// </summary>
     public TimeSpan? TimeToFull(PoolSpace space) =>
         BytesPerSecond > 0 && space.FreeBytes / BytesPerSecond is var seconds && seconds < TimeSpan.FromDays(3650).TotalSeconds ? TimeSpan.FromSeconds(seconds) : null;
 
-    /// <param name="now">Of any clock that does not go back.</param>
+    /// <param name="now">The time on any monotonic clock.</param>
     public SpaceWatch Step(PoolSpace space, TimeSpan now)
     {
         var rate = BytesPerSecond;
@@ -42,7 +44,7 @@ public sealed record SpaceWatch(SpaceLevel Level, double BytesPerSecond, long Al
             IsMeasured = true, Last = space,
         };
         var entered = next.LevelOf(space, 0, SoonLimit);
-        // Going down takes more than going up.
+        // Hysteresis: a level is left only with some margin.
         var stays = next.LevelOf(space, SlackPercent, SoonLimit * 2);
         return next with { Level = entered >= Level ? entered : stays < Level ? stays : Level };
     }

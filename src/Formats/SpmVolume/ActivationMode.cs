@@ -8,13 +8,13 @@ public enum ActivationMode : byte
     ReadWrite = 2,
 
     /// <summary>
-    /// R13: the SPM of this host writes into the extents (a new volume's image, zeros); no guest uses the volume here. R10: or this host is
-    /// about to use it for writing and has not read the other maps yet.
+    /// R13: this host's SPM is working on the extents, for example to create or wipe a volume, and no guest uses it here. R10: also set
+    /// while this host is activating the volume for writing and has not yet read the other maps.
     /// </summary>
     Working = 3,
 }
 
-/// <summary>What is known of a slot on one host.</summary>
+/// <summary>How a host uses a slot, according to its activation map.</summary>
 public enum SlotUse
 {
     Inactive,
@@ -22,13 +22,13 @@ public enum SlotUse
     ReadWrite,
     Working,
 
-    /// <summary>R11: the map cannot be believed, so the volume is to be taken for active and written.</summary>
+    /// <summary>R11: the map is invalid, so the volume must be treated as active for writing.</summary>
     Unreadable,
 }
 
-/// <summary>R11: whose entries these are. They outlive leases and processes, not a reboot.</summary>
+/// <summary>R11: the machine and boot that own a map's entries. Entries outlive leases and processes.</summary>
 public readonly record struct MapOwner(Guid MachineId, Guid BootId)
 {
-    /// <summary>Of a map nobody has written yet.</summary>
+    /// <summary>The owner of a map that no host has used.</summary>
     public static readonly MapOwner Nobody;
 }

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>One sector of a host's activation map: two bits for each slot it covers. Each sector stands by itself.</summary>
+/// <summary>One self-contained sector of a host's activation map, with two bits per slot.</summary>
 /// <remarks>
 /// Little-endian, one sector; uuids as in RFC 9562.
 /// <code>
@@ -51,7 +51,7 @@ public sealed class ActivationSector
 
     public static int PartOf(int slot, int sectorSize) => slot / SlotsPerSector(sectorSize);
 
-    /// <summary>The map of a host id that nobody has used.</summary>
+    /// <summary>An empty sector for a host id that has never been used.</summary>
     public static ActivationSector Unused(int sectorSize, Guid pool, int host, int part) =>
         new(sectorSize, pool, host, part, 0, 0, MapOwner.Nobody, new byte[SlotsPerSector(sectorSize) / 4]);
 
@@ -66,7 +66,7 @@ public sealed class ActivationSector
     {
         for (var at = 0; at < _bits.Length; at++)
         {
-            // Whoever activates or deletes reads the sectors of all hosts, and nearly all of their bytes are zero.
+            // Skip zero bytes: every activation and deletion scans the maps of all hosts, which are almost empty.
             for (var i = at * 4; _bits[at] != 0 && i < (at + 1) * 4; i++)
             {
                 if (ModeOf(FirstSlot + i) is var mode and not ActivationMode.Inactive)
@@ -93,7 +93,7 @@ public sealed class ActivationSector
     internal ActivationSector Cleared(MapOwner owner, ulong generation) =>
         new(_sectorSize, Pool, Host, Part, Sequence + 1, generation, owner, new byte[_bits.Length]);
 
-    /// <param name="sector">One sector of the size this value was made for.</param>
+    /// <param name="sector">A buffer of exactly this map's sector size.</param>
     public void Format(Span<byte> sector)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(sector.Length, _sectorSize);
@@ -114,9 +114,11 @@ public sealed class ActivationSector
     /// <param name="sector">One sector of the device.</param>
     /// <param name="pool">The superblock's pool uuid.</param>
     /// <param name="host">The host id whose sector was read.</param>
-    /// <param name="part">Which of its sectors.</param>
+    /// <param name="part">The index of the sector within that host's map.</param>
     /// <param name="parsed">Null unless the result is None.</param>
-    /// <returns>R11: with anything but None, every slot of the part is in use. All zero is not a map: <see cref="RecordError.Empty"/>.</returns>
+    /// <returns>
+    /// R11: after any error, every slot of the part counts as in use. That includes an all-zero sector (<see cref="RecordError.Empty"/>).
+    /// </returns>
     public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid pool, int host, int part, out ActivationSector? parsed)
     {
         parsed = null;

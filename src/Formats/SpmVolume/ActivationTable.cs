@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>A host by which a volume is, or may be, in use.</summary>
+/// <summary>A host that is or may be using a volume.</summary>
 public readonly record struct SlotUser(int Host, SlotUse Use)
 {
     /// <summary>The hosts to fence in order to free a volume. None if a map is unreadable, because fencing does not repair it.</summary>
@@ -16,12 +16,14 @@ public sealed class ActivationTable
 {
     private readonly ImmutableArray<HostActivations> _hosts;
 
-    /// <summary>What each host's map was read from.</summary>
+    /// <summary>The raw bytes of each host's map, to detect changes.</summary>
     private readonly ImmutableArray<byte[]> _sectors;
 
     private ActivationTable(ImmutableArray<HostActivations> hosts, ImmutableArray<byte[]> sectors) => (_hosts, _sectors) = (hosts, sectors);
 
-    /// <param name="maps">The region of maps, at least <see cref="SpmLayout.ActivationMapBytes"/>; what could not be read as zeros.</param>
+    /// <param name="maps">
+    /// The map region, at least <see cref="SpmLayout.ActivationMapBytes"/> long. Pass unreadable sectors as zeros.
+    /// </param>
     /// <param name="last">An earlier table of the same pool: what did not change is not parsed again.</param>
     public static ActivationTable Read(SpmLayout layout, Guid pool, ReadOnlySpan<byte> maps, ActivationTable? last = null)
     {
@@ -39,7 +41,7 @@ public sealed class ActivationTable
         return new(hosts.MoveToImmutable(), kept.MoveToImmutable());
     }
 
-    /// <summary>R40: the table without the entries of boots that are over. Not to be passed to <see cref="Read"/>.</summary>
+    /// <summary>R40: the table without the entries of fenced boots. Do not pass the result to <see cref="Read"/>.</summary>
     public ActivationTable Without(IEnumerable<FencedBoot> fenced) => new(
         fenced.Aggregate(_hosts, (hosts, boot) => hosts.SetItem(boot.Host - 1, hosts[boot.Host - 1].Without(boot.Boot))), _sectors);
 
@@ -47,7 +49,7 @@ public sealed class ActivationTable
 
     public HostActivations Of(int host) => _hosts[host - 1];
 
-    /// <summary>The hosts whose map cannot be believed, with the reason for each part.</summary>
+    /// <summary>The maps that have an invalid sector.</summary>
     public IEnumerable<HostActivations> Unreadable => _hosts.Where(host => !host.IsReadable);
 
     /// <summary>The slots that a readable map lists.</summary>

@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>Who signs what the hosts of a pool show to people. The key to it is on the hosts, never here.</summary>
+/// <summary>
+/// The certificate of the pool's CA, which signs the certificates that hosts present to clients. Its private key is stored only on the
+/// hosts.
+/// </summary>
 /// <remarks>
 /// Little-endian, one sector, two copies.
 /// <code>
@@ -12,7 +15,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///  64 certificate, DER
 /// </code>
 /// </remarks>
-/// <param name="Certificate">At most <see cref="MostBytes"/>; what is in it is not looked at here.</param>
+/// <param name="Certificate">At most <see cref="MostBytes"/> of DER. The contents are not validated here.</param>
 public sealed record AuthorityRecord(Guid Pool, ulong Sequence, byte[] Certificate) : ICopiedSector
 {
     public const ulong Magic = 0x0A485455414D5053;

@@ -2,23 +2,23 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What somebody on another machine may do who knows a secret.</summary>
+/// <summary>A grant: the role of remote clients that present a particular access token.</summary>
 /// <remarks>
-/// The secret itself is never here. It is 32 random bytes, so its hash needs no salt and opens nothing. Little-endian, one sector, two copies.
+/// Only a hash of the secret is stored. The secret is 32 random bytes, so the hash needs no salt. Little-endian, one sector, two copies.
 /// <code>
 ///   0 u64 magic "SPMGRNT\n"   8 u32 version 1    12 u32 CRC-32C of the sector
 ///  16 u64 sequence number    24 u64 zero
 ///  32 16B pool uuid
-///  48 u16 number   50 u8 role (0 none any more)   51 u8 name bytes   52 u8 maker bytes   53..55 zero
-///  56 i64 made, unix seconds    64 i64 ends, unix seconds, 0 never
+///  48 u16 number   50 u8 role (0 revoked)   51 u8 name bytes   52 u8 creator bytes   53..55 zero
+///  56 i64 creation, Unix time   64 i64 expiry, Unix time, 0 never
 ///  72 32B SHA-256 of the secret
-/// 104 64B name                 168 64B who made it                 232.. not looked at, so that the record can grow
+/// 104 64B name                 168 64B creator                 232.. ignored, so that the record can grow
 /// </code>
 /// </remarks>
 /// <param name="Number">1 to <see cref="Most"/>.</param>
-/// <param name="Role">Null when it was taken back; a number that no version of this program has given a meaning yet counts as no role.</param>
-/// <param name="Secret">Its SHA-256, 64 hexadecimal digits.</param>
-/// <param name="By">Who made it.</param>
+/// <param name="Role">Null if the grant was revoked. A record with an unknown role does not parse.</param>
+/// <param name="Secret">The SHA-256 of the secret, as 64 hexadecimal digits.</param>
+/// <param name="By">The name of the grant's creator.</param>
 public sealed record GrantRecord(
     Guid Pool, int Number, ulong Sequence, GrantRole? Role, string Name, string Secret, DateTimeOffset Made, DateTimeOffset? Ends, string By) : ICopiedSector
 {
@@ -32,21 +32,21 @@ public sealed record GrantRecord(
     private const int NameOffset = 104;
     private const int ByOffset = 168;
 
-    /// <summary>It can be given to somebody else.</summary>
+    /// <summary>Whether the grant is revoked or expired, so that its number can be reused.</summary>
     public bool IsOver(DateTimeOffset now) => Role is null || Ends <= now;
 
-    /// <returns>Why this cannot be written, for people; null when it can.</returns>
+    /// <returns>Why the record cannot be written, or null if it can.</returns>
     public string? Problem() =>
         Number is < 1 or > Most ? $"{Number} is not between 1 and {Most}"
         : Secret.Length != 2 * SecretBytes || !Secret.All(char.IsAsciiHexDigitUpper) ? "the secret's hash is not 64 hexadecimal digits"
         : Name.Length == 0 ? "it has no name"
-        // In an address they mean something else.
+        // These names have a special meaning in a URL path.
         : Name is "." or ".." ? $"'{Name}' is not a valid name"
         : SectorText.ProblemOf("name", Name, MostTextBytes, blanks: true) ?? SectorText.ProblemOf(
             "creator's name", By, MostTextBytes, blanks: true);
 
     /// <param name="sector">One sector, 512 or 4096 bytes.</param>
-    /// <exception cref="InvalidOperationException">A value does not fit; ask <see cref="Problem"/> first.</exception>
+    /// <exception cref="InvalidOperationException">A value is invalid; check <see cref="Problem"/> first.</exception>
     public void Format(Span<byte> sector)
     {
         if (Problem() is { } problem)
@@ -69,7 +69,7 @@ public sealed record GrantRecord(
 
     /// <param name="sector">One sector of the device.</param>
     /// <param name="pool">The superblock's pool uuid.</param>
-    /// <param name="number">Whose sector was read.</param>
+    /// <param name="number">The number of the grant whose sector was read.</param>
     /// <param name="record">Null unless the result is None.</param>
     public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid pool, int number, out GrantRecord? record)
     {
@@ -102,13 +102,13 @@ public sealed record GrantRecord(
     private static bool IsTime(long seconds) => seconds >= 0 && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds();
 }
 
-/// <summary>Stored as this number.</summary>
+/// <summary>The role of a grant. The values are stored on disk.</summary>
 public enum GrantRole : byte
 {
     /// <summary>Reads metrics.</summary>
     Metrics = 1,
 
-    /// <summary>Reads what is only told.</summary>
+    /// <summary>Reads status and listings, but no disk contents.</summary>
     Viewer = 2,
 
     /// <summary>Manages volumes and guests, and so reads and writes every disk.</summary>
@@ -117,6 +117,6 @@ public enum GrantRole : byte
     /// <summary>May do everything.</summary>
     Admin = 4,
 
-    /// <summary>Another pool, to which volumes go.</summary>
+    /// <summary>Fetches volumes, as another pool does during a move.</summary>
     Mover = 5,
 }

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>One part of a host's map: what it says, or why it is not believed.</summary>
+/// <summary>One sector of a host's map, or the reason why it is invalid.</summary>
 /// <param name="Sector">Null unless <paramref name="Error"/> is None.</param>
 public sealed record MapPart(ActivationSector? Sector, RecordError Error);
 
@@ -23,13 +23,13 @@ public sealed class HostActivations
 
     public IReadOnlyList<MapPart> Parts => _parts;
 
-    /// <summary>Every part is believed.</summary>
+    /// <summary>Whether all parts are valid.</summary>
     public bool IsReadable => _parts.All(part => part.Sector is not null);
 
-    /// <summary>Every part is believed and nothing is active.</summary>
+    /// <summary>Whether all parts are valid and list no volume.</summary>
     public bool IsIdle => _parts.All(part => part.Sector is { IsIdle: true });
 
-    /// <param name="sectors">The host's sectors, one after the other; a sector that could not be read from the storage as zeros.</param>
+    /// <param name="sectors">The host's consecutive sectors. Pass an unreadable sector as zeros.</param>
     public static HostActivations Read(SpmLayout layout, Guid pool, int host, ReadOnlySpan<byte> sectors)
     {
         var parts = ImmutableArray.CreateBuilder<MapPart>(layout.MapParts);
@@ -45,7 +45,7 @@ public sealed class HostActivations
     /// <summary>Where to read this host's sectors, and how many bytes.</summary>
     public static Region Place(SpmLayout layout, int host) => new(layout.MapOffsetBytes(host, 0), layout.MapParts * layout.SectorSize);
 
-    /// <summary>R11: a part that is not believed makes all of its slots <see cref="SlotUse.Unreadable"/>.</summary>
+    /// <summary>R11: all slots of an invalid part are <see cref="SlotUse.Unreadable"/>.</summary>
     public SlotUse UseOf(int slot)
     {
         if (!SlotGeometry.IsSlot(slot))
@@ -56,14 +56,16 @@ public sealed class HostActivations
         return _parts[PartOf(slot)].Sector is { } sector ? (SlotUse)sector.ModeOf(slot) : SlotUse.Unreadable;
     }
 
-    /// <summary>R11: the slot is marked active, by this machine in this boot. A part that is not believed may say so, too.</summary>
+    /// <summary>
+    /// R11: whether this machine marked the slot active in this boot. Also true for an invalid part, which might have such an entry.
+    /// </summary>
     public bool IsOwn(int slot, MapOwner self) =>
         UseOf(slot) is not SlotUse.Inactive && (_parts[PartOf(slot)].Sector is not { } sector || sector.Owner == self);
 
-    /// <summary>What is active according to the parts that are believed, ascending.</summary>
+    /// <summary>The entries of the valid parts, in slot order.</summary>
     public IEnumerable<(int Slot, ActivationMode Mode)> Active() => _parts.SelectMany(part => part.Sector?.Active() ?? []);
 
-    /// <summary>R11: owners other than the given one that have entries here. With any, the host id is not adopted.</summary>
+    /// <summary>R11: the other machines, and other boots of this one, that have entries in this map.</summary>
     public IEnumerable<MapOwner> ForeignOwners(MapOwner self) =>
         _parts.Where(part => part.Sector is { IsIdle: false }).Select(part => part.Sector!.Owner).Where(owner => owner != self).Distinct();
 
@@ -71,9 +73,9 @@ public sealed class HostActivations
     public HostActivations Without(Guid boot) => new(_layout, _pool, Host, [.. _parts.Select(part =>
         part.Sector is { } sector && sector.Owner.BootId == boot ? part with { Sector = sector.Cleared(sector.Owner, 0) } : part)]);
 
-    /// <summary>The one sector to write so that the map says <paramref name="mode"/> of the slot. Pure: nothing changes here.</summary>
+    /// <summary>Computes the sector write that sets a slot to <paramref name="mode"/>. This instance is unchanged.</summary>
     /// <param name="self">This machine and boot.</param>
-    /// <param name="generation">Of our host id's lease.</param>
+    /// <param name="generation">The generation of our host id.</param>
     public MapChange Set(int slot, ActivationMode mode, MapOwner self, ulong generation)
     {
         var use = UseOf(slot);
@@ -92,10 +94,10 @@ public sealed class HostActivations
         return use == (SlotUse)mode ? new MapChange.Unchanged() : Replace(sector.With(slot, mode, self, generation));
     }
 
-    /// <summary>The sector to write so that the part names no volume any more.</summary>
+    /// <summary>Computes the sector write that removes all entries of one part.</summary>
     /// <remarks>
-    /// R11: only for the machine itself, once it has checked that none of these volumes has a table (at once after a reboot), and for
-    /// <c>spm host confirm-dead</c>. This value cannot know; the caller does. An unreadable part is made anew.
+    /// R11: the caller must ensure that none of the volumes is in use: this machine has rebooted or checked that they have no tables, or
+    /// the host is confirmed dead. An unreadable part is reinitialized.
     /// </remarks>
     public MapChange.Write Clear(int part, MapOwner self, ulong generation)
     {

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What one host says of itself: how to reach it and what may be expected of it.</summary>
+/// <summary>What a host publishes about itself: its identity, address, timeouts and SPM preference.</summary>
 /// <remarks>
 /// Little-endian, one sector, two copies written in turn; uuids as in RFC 9562, text UTF-8 padded with NUL.
 /// <code>
@@ -16,15 +16,15 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// R28: used only if its generation is the lease's, see <see cref="HostRecordPair.Reading"/>. R19: the timeouts enter every wait.
 /// </remarks>
 /// <param name="Host">1 to 250.</param>
-/// <param name="Generation">Tells incarnations of the host id apart.</param>
+/// <param name="Generation">The generation of the host id that this record belongs to.</param>
 /// <param name="Sequence">Counts the records this host id has written.</param>
-/// <param name="MachineId">The machine, whatever its name.</param>
-/// <param name="BootId">Which start of the machine.</param>
-/// <param name="Name">For people, at most 64 bytes.</param>
-/// <param name="Url">Where its API answers, at most 192 bytes; empty for a host that answers nowhere.</param>
+/// <param name="MachineId">Identifies the machine independently of its name.</param>
+/// <param name="BootId">Identifies the machine's boot.</param>
+/// <param name="Name">The node's name, at most 64 bytes.</param>
+/// <param name="Url">The URL of its API, at most 192 bytes; empty if it has none.</param>
 /// <param name="Build">Version of the program, at most 64 bytes.</param>
-/// <param name="Preference">0 to 100: of two hosts that could be SPM, the one with more should be.</param>
-/// <param name="Maintenance">It does not want to be SPM at all. Both are wishes, never a permission.</param>
+/// <param name="Preference">0 to 100. The eligible host with the highest value should be SPM.</param>
+/// <param name="Maintenance">The host should not be SPM. Like the preference, this is advisory; only the lease grants the role.</param>
 public sealed record HostRecord(
     Guid Pool, int Host, ulong Generation, ulong Sequence, Guid MachineId, Guid BootId,
     string Name, string Url, string Build, WatchdogKind Watchdog, int WatchdogTimeoutSeconds, int IoTimeoutSeconds,
@@ -44,7 +44,7 @@ public sealed record HostRecord(
     private const int BuildOffset = 352;
     private const int EndOffset = 416;
 
-    /// <returns>Why this cannot be written, for people; null when it can.</returns>
+    /// <returns>Why the record cannot be written, or null if it can.</returns>
     public string? Problem() =>
         !SpmLayout.IsHost(Host) ? $"host id {Host} is not between 1 and {SpmLayout.Hosts}"
         : WatchdogTimeoutSeconds is < 0 or > ushort.MaxValue ? $"watchdog timeout {WatchdogTimeoutSeconds} s is not between 0 and {ushort.MaxValue}"
@@ -57,7 +57,7 @@ public sealed record HostRecord(
         name.Length == 0 ? "the node has no name; give it one" : SectorText.ProblemOf("node name", name, MostNameBytes);
 
     /// <param name="sector">One sector, 512 or 4096 bytes.</param>
-    /// <exception cref="InvalidOperationException">A value does not fit; ask <see cref="Problem"/> first.</exception>
+    /// <exception cref="InvalidOperationException">A value is invalid; check <see cref="Problem"/> first.</exception>
     public void Format(Span<byte> sector)
     {
         if (Problem() is { } problem)

@@ -1,22 +1,22 @@
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What may be concluded from a host's two records and its lease.</summary>
+/// <summary>The result of matching a host's two record copies against the generation of its host id.</summary>
 public abstract record HostRecordReading
 {
     private HostRecordReading()
     {
     }
 
-    /// <summary>The record of the incarnation that holds the lease.</summary>
+    /// <summary>The record of the current generation.</summary>
     public sealed record Usable(HostRecord Record) : HostRecordReading;
 
-    /// <summary>A record of another incarnation: its address and timeouts say nothing of the one that holds the lease.</summary>
+    /// <summary>A record of another generation. Its address and timeouts do not apply to the current holder.</summary>
     public sealed record OtherIncarnation(HostRecord Record, ulong LeaseGeneration) : HostRecordReading;
 
-    /// <summary>This host id never wrote one. If its lease is live, it is somebody else's program (R23).</summary>
+    /// <summary>The host id has no record. If it is held, its holder is another program or is still joining (R23).</summary>
     public sealed record Absent : HostRecordReading;
 
-    /// <summary>There is something, and neither copy is believed.</summary>
+    /// <summary>Neither copy is valid, and at least one is not empty.</summary>
     public sealed record Unreadable(RecordError First, RecordError Second) : HostRecordReading;
 }
 
@@ -32,7 +32,7 @@ public sealed record HostRecordPair(int Host, HostRecord? First, RecordError Fir
         return new(host, firstRecord, firstError, secondRecord, secondError);
     }
 
-    /// <summary>Of all hosts, in the order of their ids: the pair of host h at index h − 1.</summary>
+    /// <summary>Reads the records of all hosts; host h is at index h − 1.</summary>
     /// <param name="first">The first region, at least <see cref="SpmLayout.HostRecordBytes"/>.</param>
     /// <param name="second">The second region, likewise.</param>
     public static HostRecordPair[] ReadAll(SpmLayout layout, Guid pool, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
@@ -47,7 +47,7 @@ public sealed record HostRecordPair(int Host, HostRecord? First, RecordError Fir
         return pairs;
     }
 
-    /// <summary>The one with the higher sequence number; null when neither is believed.</summary>
+    /// <summary>The valid copy with the higher sequence number; null if neither is valid.</summary>
     public HostRecord? Newest => Copies.Newest;
 
     /// <inheritdoc cref="RecordCopies{T}.NextCopy"/>
@@ -57,7 +57,7 @@ public sealed record HostRecordPair(int Host, HostRecord? First, RecordError Fir
 
     private RecordCopies<HostRecord> Copies => new(First, Second);
 
-    /// <summary>R28: a record counts only if its generation is the one of the host id's lease.</summary>
+    /// <summary>R28: a record is usable only if its generation matches that of the host id.</summary>
     /// <param name="leaseGeneration">The generation in the host id's lease, read from the lockspace.</param>
     public HostRecordReading Reading(ulong leaseGeneration) =>
         Copies.Of(leaseGeneration) is { } current ? new HostRecordReading.Usable(current)

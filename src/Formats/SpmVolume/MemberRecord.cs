@@ -2,28 +2,28 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>By which key a host is known to the others, and where messages reach it.</summary>
+/// <summary>A host's key fingerprint, messaging address and capabilities.</summary>
 /// <remarks>
-/// A host record has no room left, and older programs refuse one with a byte that they do not know. They never look at this one.
-/// Little-endian, one sector, two copies written in turn; uuids as in RFC 9562, text UTF-8 padded with NUL.
+/// This is separate from the host record, which is full and which earlier releases reject if a reserved byte is set.
+/// Little-endian, one sector, two copies written alternately; UUIDs as in RFC 9562, text UTF-8 padded with NUL.
 /// <code>
 ///   0 u64 magic "SPMMEMB\n"   8 u32 version 1    12 u32 CRC-32C of the sector
 ///  16 u64 sequence number    24 u64 generation of the host id's lease
 ///  32 16B pool uuid          48 16B machine id
 ///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 4 spares a deposed SPM,
 ///                                                           8 follows storage changes, 64 maps oversized volumes)
-///  72 32B SHA-256 of the node key's SubjectPublicKeyInfo   104 32B the same of its next key, or zero
-/// 136 u16 port of messages   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
-/// 144 64B address            208.. not looked at, so that the record can grow
+///  72 32B SHA-256 of the node key's SubjectPublicKeyInfo   104 32B the same for its next key, or zero
+/// 136 u16 messaging port   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
+/// 144 64B address            208.. ignored, so that the record can grow
 /// </code>
-/// R28 holds as for host records.
+/// R28 applies as for host records.
 /// </remarks>
 /// <param name="Host">1 to 250.</param>
-/// <param name="IsClosed">Nothing that shows its key is believed.</param>
-/// <param name="Key">SHA-256 of what it shows, 64 hexadecimal digits.</param>
-/// <param name="NextKey">The same of the key that it will show; empty when it keeps its key.</param>
-/// <param name="Address">An IP address or a name; empty when no message reaches it.</param>
-/// <param name="SpeaksTls">Its API does, and the others believe nothing else that answers there.</param>
+/// <param name="IsClosed">The membership is revoked: other hosts reject this key.</param>
+/// <param name="Key">The SHA-256 of the node's public key, as 64 hexadecimal digits.</param>
+/// <param name="NextKey">The hash of the key that it is rotating to; empty if there is none.</param>
+/// <param name="Address">The messaging IP address or host name; empty if the host accepts no messages.</param>
+/// <param name="SpeaksTls">Its API supports TLS, so other hosts connect to it only that way.</param>
 /// <param name="RefusesPlain">It answers other machines over TLS only.</param>
 /// <param name="Reached">How many other hosts it reaches over the network, as far as it knows.</param>
 /// <param name="SparesDeposed">R36: its release follows the rules of quick takeover.</param>
@@ -53,7 +53,7 @@ public sealed record MemberRecord(
     private const int KeyBytes = 32;
     private const int AddressOffset = 144;
 
-    /// <returns>Why this cannot be written, for people; null when it can.</returns>
+    /// <returns>Why the record cannot be written, or null if it can.</returns>
     public string? Problem() =>
         !SpmLayout.IsHost(Host) ? $"host id {Host} is not between 1 and {SpmLayout.Hosts}"
         : Port is < 0 or > ushort.MaxValue || (Port == 0) != (Address.Length == 0)
@@ -63,7 +63,7 @@ public sealed record MemberRecord(
         : SectorText.ProblemOf("messaging address", Address, MostAddressBytes);
 
     /// <param name="sector">One sector, 512 or 4096 bytes.</param>
-    /// <exception cref="InvalidOperationException">A value does not fit; ask <see cref="Problem"/> first.</exception>
+    /// <exception cref="InvalidOperationException">A value is invalid; check <see cref="Problem"/> first.</exception>
     public void Format(Span<byte> sector)
     {
         if (Problem() is { } problem)
@@ -106,7 +106,7 @@ public sealed record MemberRecord(
         }
 
         var next = sector.Slice(NextKeyOffset, KeyBytes);
-        // Another protocol's address is none for this program.
+        // Ignore the address of an unknown messaging protocol.
         var (told, port) = sector[139] == Protocol ? (address, BinaryPrimitives.ReadUInt16LittleEndian(sector[136..])) : ("", 0);
         var flags = BinaryPrimitives.ReadUInt32LittleEndian(sector[68..]);
         var parsed = new MemberRecord(

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What a region of the volume <c>spm</c> holds; the number on disk.</summary>
+/// <summary>The contents of a region of the <c>spm</c> volume. The values are stored on disk.</summary>
 public enum RegionKind : uint
 {
     HostRecordsFirst = 1,

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What every sector of ours begins with: magic, version, and a checksum over the whole sector.</summary>
+/// <summary>The common header of our sectors: magic, version, and a checksum of the whole sector.</summary>
 /// <remarks><code>0 u64 magic   8 u32 version   12 u32 CRC-32C of the whole sector, this field as zero</code></remarks>
 internal static class SectorSeal
 {
@@ -48,7 +48,7 @@ internal static class SectorSeal
         return BinaryPrimitives.ReadUInt32LittleEndian(sector[8..]) == version ? RecordError.None : RecordError.UnknownVersion;
     }
 
-    /// <summary>Of a host's sector, which has the pool's uuid at 32.</summary>
+    /// <summary>Also checks the pool UUID, for records that store it at offset 32.</summary>
     public static RecordError Check(ReadOnlySpan<byte> sector, ulong magic, uint version, Guid pool)
     {
         var error = Check(sector, magic, version);

@@ -7,8 +7,8 @@ internal static class SectorText
 {
     public static readonly UTF8Encoding Encoding = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <returns>Why this cannot be written, for people; null when it can.</returns>
-    /// <param name="blanks">It may have spaces.</param>
+    /// <returns>Why the text cannot be stored, or null if it can.</returns>
+    /// <param name="blanks">Whether spaces are allowed.</param>
     public static string? ProblemOf(string what, string text, int most, bool blanks = false)
     {
         if (text.Any(c => char.IsControl(c) || (char.IsWhiteSpace(c) && !(blanks && c == ' '))))
@@ -27,7 +27,7 @@ internal static class SectorText
         }
     }
 
-    /// <param name="most">Bytes of the field; those behind the text must be zero.</param>
+    /// <param name="most">The size of the field. The bytes after the text must be zero.</param>
     public static bool TryRead(ReadOnlySpan<byte> sector, int offset, int length, int most, out string text)
     {
         text = "";

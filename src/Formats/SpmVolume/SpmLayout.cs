@@ -3,34 +3,34 @@ using OvirtSpm.Formats.EventLog;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>Where everything lies in the LV <c>spm</c>. Offsets from the start of the LV.</summary>
+/// <summary>The layout of the <c>spm</c> volume. Offsets are relative to its start.</summary>
 /// <remarks>
 /// <code>
-///   0          superblock, one sector             64 KiB   the same once more
+///   0          superblock, one sector             second copy at 64 KiB
 ///   1 MiB      host records, first copies         host h in sector h − 1
 ///   2 MiB      host records, second copies        host h in sector h − 1
 ///   3 MiB      the term sector                    zeros until a pool uses quick takeover
 ///   4 MiB      activation maps                    512-byte sectors: host h in sectors 2(h − 1), 2(h − 1) + 1; 4096: in sector h − 1
-///   16 MiB     journal, 96 MiB                    place and size only
+///   16 MiB     journal, 96 MiB
 ///   112 MiB    member records, first copies       host h in sector h − 1
 ///   113 MiB    member records, second copies      host h in sector h − 1
-///   114 MiB    grants, first copies           number g in sector g − 1
-///   115 MiB    grants, second copies          number g in sector g − 1
-///   116 MiB    the pool's authority, one sector    117 MiB    the same once more
-///   118 MiB    verdicts, first copies             host h in sector h − 1
-///   119 MiB    verdicts, second copies            host h in sector h − 1
-///   120 MiB    the pool's history, 8 MiB          see <see cref="EventRing"/>; programs that do not know it leave it alone
+///   114 MiB    grants, first copies               number g in sector g − 1
+///   115 MiB    grants, second copies              number g in sector g − 1
+///   116 MiB    the pool's CA, one sector          second copy at 117 MiB
+///   118 MiB    commit decisions, first copies     host h in sector h − 1
+///   119 MiB    commit decisions, second copies    host h in sector h − 1
+///   120 MiB    the event log, 8 MiB               see <see cref="EventRing"/>; earlier releases ignore it
 /// </code>
-/// From 112 MiB on the place is the same in every domain and does not stand in the superblock: a domain has these bytes, as zeros, from the day it
-/// was made, whichever program made it. The two copies of a host's record are a mebibyte apart: a disk that stores 4096-byte blocks behind 512-byte sectors
-/// rewrites seven neighbours with each sector, and a power failure in the middle of that must not take both copies.
+/// The offsets from 112 MiB on are fixed and not listed in the superblock, since every release creates that space zeroed. The two copies of
+/// a record are 1 MiB apart: a 512e disk rewrites seven neighbors with each sector, and a power failure during that write must not destroy
+/// both copies.
 /// </remarks>
 public sealed record SpmLayout
 {
     public const long VolumeBytes = 128L << 20;
     public const long SuperblockOffsetBytes = 0;
 
-    /// <summary>The same once more: one damaged sector must not make a whole domain unreadable.</summary>
+    /// <summary>The second superblock, so that one corrupt sector cannot make the domain unreadable.</summary>
     public const long SuperblockCopyOffsetBytes = 64L << 10;
 
     /// <summary>See <see cref="TermRecord"/>. Not in the superblock: every domain has this space unused.</summary>
@@ -41,19 +41,19 @@ public sealed record SpmLayout
 
     private const long MiB = 1L << 20;
 
-    /// <summary>Two copies of every host's, a mebibyte apart.</summary>
+    /// <summary>Two copies of each host's member record, 1 MiB apart.</summary>
     public static readonly Region MemberRecords = new(112 * MiB, 2 * MiB);
 
-    /// <summary>Two copies of each, a mebibyte apart.</summary>
+    /// <summary>Two copies of each grant, 1 MiB apart.</summary>
     public static readonly Region Grants = new(114 * MiB, 2 * MiB);
 
-    /// <summary>Two copies, a mebibyte apart.</summary>
+    /// <summary>Two copies of the CA certificate, 1 MiB apart.</summary>
     public static readonly Region Authority = new(116 * MiB, 2 * MiB);
 
-    /// <summary>Two copies of every host's, a mebibyte apart.</summary>
+    /// <summary>Two copies of each host's commit decisions (G2), 1 MiB apart.</summary>
     public static readonly Region Verdicts = new(118 * MiB, 2 * MiB);
 
-    /// <summary>The pool's history. Not in the superblock: domains that were made before there was one have the same space unused.</summary>
+    /// <summary>The event log. It is not listed in the superblock, because older domains have the same space unused.</summary>
     public static readonly Region Events = new(120 * MiB, 8 * MiB);
 
     public SpmLayout(int sectorSize, Region hostRecordsFirst, Region hostRecordsSecond, Region activationMaps, Region journal)
@@ -80,13 +80,13 @@ public sealed record SpmLayout
 
     public Region Journal { get; }
 
-    /// <summary>Sectors of one host's activation map, each of which stands by itself.</summary>
+    /// <summary>The number of self-contained sectors in one host's activation map.</summary>
     public int MapParts => SectorSize == 512 ? 2 : 1;
 
-    /// <summary>Bytes of the two host record regions that hold records, from the start of each.</summary>
+    /// <summary>The bytes in use at the start of each of the two host record regions.</summary>
     public int HostRecordBytes => Hosts * SectorSize;
 
-    /// <summary>Bytes of the map region that hold maps, from its start.</summary>
+    /// <summary>The bytes in use at the start of the map region.</summary>
     public int ActivationMapBytes => Hosts * MapParts * SectorSize;
 
     /// <summary>The layout a new domain gets.</summary>

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What makes an empty LV the volume <c>spm</c>.</summary>
+/// <summary>Formats an empty LV as the <c>spm</c> volume.</summary>
 public static class SpmVolumeCreation
 {
     /// <summary>
@@ -8,8 +8,8 @@ public static class SpmVolumeCreation
     /// superblock, the first superblock.
     /// </summary>
     /// <remarks>
-    /// The superblock comes last: whoever finds one may rely on everything behind it. Every host id gets a map, because R11 takes
-    /// a missing one for "everything is in use". The journal's region is to be zeroed by whoever zeroes the LV.
+    /// The superblock comes last, so a reader that finds it can rely on the rest. Every host id gets a map, because R11 treats a missing
+    /// map as listing every volume. The caller must zero the rest of the LV, including the journal.
     /// </remarks>
     public static IEnumerable<SectorWrite> Writes(Superblock superblock)
     {

@@ -2,20 +2,20 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>The first sector of the LV <c>spm</c>: whose it is, and where everything lies.</summary>
+/// <summary>The first sector of the <c>spm</c> volume: its pool, its domain and its layout.</summary>
 /// <remarks>
-/// Little-endian, one sector, uuids as in RFC 9562.
+/// Little-endian, one sector, UUIDs as in RFC 9562.
 /// <code>
-///  0 u64 magic "SPMSUPR\n"     8 u32 version 1           12 u32 CRC-32C of the sector
+///  0 u64 magic "SPMSUPR\n"   8 u32 version 1          12 u32 CRC-32C of the sector
 /// 16 u32 incompatible flags   20 u32 compatible flags   24 u32 sector size   28 u32 number of regions
 /// 32 16B pool uuid            48 16B domain uuid        64..127 zero
 /// 128 regions, 32 bytes each, at most 12:  0 u32 kind   4 u32 zero   8 u64 offset   16 u64 size   24 u64 zero
 /// 512.. zero
 /// </code>
-/// An unknown incompatible flag means "refuse": whoever set it stores something an older program would destroy.
-/// Unknown compatible flags and unknown kinds of regions are kept by nobody and read by nobody: this sector is written once.
+/// An unknown incompatible flag rejects the domain, because it protects data that this release would destroy. Unknown compatible flags and
+/// region kinds are ignored, and need not be preserved because this sector is written only once.
 /// </remarks>
-/// <param name="Pool">Stands in every other record of this LV.</param>
+/// <param name="Pool">The pool's UUID, which every other record in this volume repeats.</param>
 /// <param name="Domain">The domain, and the name of the volume group.</param>
 public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
 {
@@ -43,7 +43,7 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     }
 
     /// <param name="sector">One sector of the device: its length is the device's sector size.</param>
-    /// <param name="domain">The domain whose LV was read; null to take what is there.</param>
+    /// <param name="domain">The expected domain; null to accept any.</param>
     /// <param name="superblock">Null unless the result is None.</param>
     public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid? domain, out Superblock? superblock)
     {
@@ -79,8 +79,8 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     }
 
     /// <summary>
-    /// The checksum covers a sector, so on a device with other sectors than the one it was written to (an image copied from a
-    /// 4096-byte disk to a 512-byte one) it cannot agree. Naming that beats "damaged".
+    /// The checksum covers a whole sector, so it fails if the volume was copied to a device with another sector size. This detects that
+    /// case, so that it is not reported as corruption.
     /// </summary>
     private static bool IsOfOtherSectorSize(ReadOnlySpan<byte> sector)
     {
@@ -134,7 +134,7 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
         return first.SizeBytes >= layout.HostRecordBytes && second.SizeBytes >= layout.HostRecordBytes && maps.SizeBytes >= layout.ActivationMapBytes;
     }
 
-    /// <summary>Behind both superblocks, inside the LV, on 4096-byte bounds.</summary>
+    /// <summary>Whether a region is after both superblocks, within the LV, and aligned to 4096 bytes.</summary>
     private static bool IsInside(Region region) =>
         region.OffsetBytes >= SpmLayout.SuperblockCopyOffsetBytes + 4096
         && region.SizeBytes is > 0 and <= SpmLayout.VolumeBytes

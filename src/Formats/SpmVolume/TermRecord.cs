@@ -4,16 +4,18 @@ namespace OvirtSpm.Formats.SpmVolume;
 
 /// <summary>R34: the term sector. It names the newest term of a pool that has used quick takeover.</summary>
 /// <remarks>
-/// Little-endian, one sector, one copy. A sector that cannot be read names no term.
+/// Little-endian, one sector, one copy. An invalid sector names no term.
 /// <code>
 ///  0 u64 magic "SPMTERM\n"   8 u32 version 1   12 u32 CRC-32C of the sector
-/// 16 u64 epoch              24 u64 end of the raised patience, Unix time   32 16B pool uuid
-/// 48 u8 open                49 u8 patience, s                              50.. ignored
+/// 16 u64 epoch              24 u64 expiry of the raised timeout, Unix time   32 16B pool uuid
+/// 48 u8 open                49 u8 timeout, s                                 50.. ignored
 /// </code>
 /// </remarks>
 /// <param name="IsOpen">The SPM renews its host id every second, and may be deposed.</param>
-/// <param name="PatienceSeconds">The silence after which it is deposed.</param>
-/// <param name="RaisedUntil">Advisory, so the hosts' wall clocks need not agree; 0 if the patience is not raised.</param>
+/// <param name="PatienceSeconds">How long the SPM may go without a renewal before it is deposed.</param>
+/// <param name="RaisedUntil">
+/// The Unix time at which a raised timeout expires, or 0. It is advisory, so the hosts' wall clocks need not agree.
+/// </param>
 public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int PatienceSeconds = TermRecord.LeastPatience, long RaisedUntil = 0)
 {
     public const int LeastPatience = 3, MostPatience = 24;
@@ -21,7 +23,7 @@ public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int Patienc
     private const ulong Magic = 0x0A4D5245544D5053;
     private const uint Version = 1;
 
-    /// <summary>Doubles the patience for an hour after a false suspicion, and resets it when that hour has passed.</summary>
+    /// <summary>Doubles the timeout for an hour after a live SPM was deposed, and resets it when that hour has passed.</summary>
     public TermRecord WithPatience(bool wasFalselySuspected, DateTimeOffset now)
     {
         var current = HasLapsed(now) ? this with { PatienceSeconds = LeastPatience, RaisedUntil = 0 } : this;
@@ -31,7 +33,7 @@ public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int Patienc
         };
     }
 
-    /// <summary>The patience was raised more than an hour ago.</summary>
+    /// <summary>Whether a raised timeout has expired.</summary>
     public bool HasLapsed(DateTimeOffset now) => RaisedUntil != 0 && now.ToUnixTimeSeconds() >= RaisedUntil;
 
     public void Format(Span<byte> sector)

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>G2: the operations of one host that have passed their point of no return.</summary>
+/// <summary>G2: one host's commit decisions: the live operations that must be completed rather than rolled back.</summary>
 /// <remarks>
 /// Little-endian, one sector, two copies that are both written each time.
 /// <code>
@@ -10,7 +10,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// 16 u64 sequence number    24 u64 generation of the host id's lease
 /// 32 16B pool uuid          48 u16 host id      50 u16 count      64 u64 operation, count times
 /// </code>
-/// Verdicts count whatever the generation is. The generation only tells others that the node of that life knows such operations.
+/// The decisions apply regardless of the generation, which only shows that the node of that generation supports live operations.
 /// </remarks>
 public sealed record VerdictRecord(Guid Pool, int Host, ulong Generation, ulong Sequence, EquatableList<ulong> Operations) : IHostSector
 {

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.SpmVolume;
 
-/// <summary>What resets a host that cannot stop writing by itself; the number on disk.</summary>
+/// <summary>The mechanism that resets a hung host. The values are stored on disk.</summary>
 public enum WatchdogKind : byte
 {
     /// <summary>Nothing: its late writes are detected and repaired, not prevented.</summary>

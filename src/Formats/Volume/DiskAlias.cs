@@ -25,7 +25,7 @@ public static class DiskAlias
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            // The description is free text: oVirt cuts it at 210 characters, which leaves broken JSON, and broken escapes surface late.
+            // The description is free text, and oVirt's 210-character limit can truncate JSON. A broken escape throws only in GetString.
             return null;
         }
     }
@@ -49,11 +49,11 @@ public static class DiskAlias
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException or ArgumentException)
         {
-            // Cut off by oVirt: no field of it can be read.
+            // The JSON is invalid, for example truncated by oVirt, so its other fields cannot be preserved.
             return Describe(alias);
         }
     }
 
-    // Letters beyond ASCII stay letters: escaped ones cost six of the 210 characters each.
+    // Leave non-ASCII letters unescaped: each escape would take six of the 210 characters.
     private static readonly JsonSerializerOptions Relaxed = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 }

@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>The volumes that together are what one volume reads as: itself first, the base last.</summary>
+/// <summary>A volume's backing chain: the volume itself first, the base last.</summary>
 public abstract record ImageChain
 {
-    /// <summary>QEMU opens a chain recursively, one file descriptor, cache and stack frame a layer; oVirt's own dozens stay far below.</summary>
+    /// <summary>
+    /// QEMU opens a chain recursively, with a file descriptor, a cache and a stack frame per layer. oVirt's chains have dozens at most.
+    /// </summary>
     public const int LongestChain = 200;
 
     private ImageChain()
@@ -14,12 +16,12 @@ public abstract record ImageChain
 
     public sealed record Whole(EquatableList<VolumeInfo> Volumes) : ImageChain;
 
-    /// <param name="Kind">What it is as a problem of the volume.</param>
-    /// <param name="Text">For people: what is wrong, at which volume.</param>
+    /// <param name="Kind">The problem to report for the volume.</param>
+    /// <param name="Text">A message that names the problem and the affected volume.</param>
     public sealed record Broken(VolumeProblemKind Kind, string Text) : ImageChain;
 
-    /// <param name="volume">Where the chain begins.</param>
-    /// <param name="find">A volume of the domain, null when there is none with this uuid.</param>
+    /// <param name="volume">The top of the chain.</param>
+    /// <param name="find">Looks up a volume in the domain; returns null if there is none.</param>
     public static ImageChain Of(VolumeInfo volume, Func<Guid, VolumeInfo?> find)
     {
         var chain = ImmutableArray.CreateBuilder<VolumeInfo>();
@@ -57,7 +59,7 @@ public abstract record ImageChain
         }
     }
 
-    /// <summary>The volumes that name this one as their parent; those whose creation has not ended do not count.</summary>
+    /// <summary>The volumes whose slot or tag names this one as their parent.</summary>
     /// <remarks>A volume that has children is read-only. VOLTYPE in its own slot does not decide that: a crash may leave it wrong.</remarks>
     public static ImmutableArray<VolumeInfo> ChildrenOf(Guid volume, IEnumerable<VolumeInfo> volumes) =>
         [.. volumes.Where(other => volume != Guid.Empty && other.Parent == volume)];

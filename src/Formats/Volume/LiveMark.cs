@@ -3,40 +3,42 @@ using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>What is being done to a marked volume. Its name in lower case stands on the storage.</summary>
+/// <summary>The operation that a marked volume is part of. The lowercase member name is stored on disk.</summary>
 public enum LiveKind
 {
-    /// <summary>Of a later version: nobody here ends it.</summary>
+    /// <summary>A mark from a later release, or a malformed one. This release does not finish such an operation.</summary>
     Unknown,
 
     /// <summary>The new top of a snapshot. The text is the snapshot's name.</summary>
     Overlay,
 
-    /// <summary>It is written into its parent. The text is the parent's former capacity; empty if the parent was half merged before.</summary>
+    /// <summary>
+    /// The volume is being merged into its parent. The text is the parent's former capacity, or empty if it was already half merged.
+    /// </summary>
     Commit,
 
-    /// <summary>Its parent is written into it. The text is that parent's uuid.</summary>
+    /// <summary>The parent's data is being pulled into the volume. The text is the parent's UUID.</summary>
     Pull,
 
-    /// <summary>Its slot has the new size, its image perhaps not. The text is the former capacity.</summary>
+    /// <summary>The slot has the new size, but the image may not yet. The text is the former capacity.</summary>
     Resize,
 
-    /// <summary>It is copied to another pool. See <see cref="LiveMark.WithSnapshots"/>.</summary>
+    /// <summary>The volume is the source of a move to another pool. See <see cref="LiveMark.WithSnapshots"/>.</summary>
     Departure,
 
-    /// <summary>It is the copy of another pool's disk.</summary>
+    /// <summary>The volume is the target of a move from another pool.</summary>
     Arrival,
 
-    /// <summary>The new top of a disk that goes back to a snapshot. The text is the uuid of the former top.</summary>
+    /// <summary>The new top of a disk that is being reverted to a snapshot. The text is the UUID of the former top.</summary>
     Revert,
 
-    /// <summary>Deleted as soon as nobody uses it.</summary>
+    /// <summary>The volume is to be deleted once it is unused.</summary>
     Spare,
 }
 
-/// <summary>G1: a volume is part of an operation that has not ended. One line of its slot: <c>SPM_LIVE=KIND HOST OPERATION TEXT</c>.</summary>
-/// <param name="Host">Whose verdict counts; 0 where the SPM does all of it.</param>
-/// <param name="Operation">Random; 16 hexadecimal digits.</param>
+/// <summary>G1: marks a volume as part of an unfinished operation, with the slot line <c>SPM_LIVE=KIND HOST OPERATION TEXT</c>.</summary>
+/// <param name="Host">The host that records the commit decision (G2); 0 if the SPM runs the whole operation.</param>
+/// <param name="Operation">A random id, stored as 16 hexadecimal digits.</param>
 public sealed record LiveMark(LiveKind Kind, int Host, ulong Operation, string Text = "")
 {
     /// <summary>The text of a departure or an arrival whose snapshots are deleted if the volume is.</summary>
@@ -44,7 +46,7 @@ public sealed record LiveMark(LiveKind Kind, int Host, ulong Operation, string T
 
     private const string Key = "SPM_LIVE";
 
-    /// <summary>As 'spm task' knows the operation.</summary>
+    /// <summary>The operation's id in 'spm task'.</summary>
     public string Task => TaskOf(Host, Operation);
 
     public static string TaskOf(int host, ulong operation) => $"{host}-{operation:x16}";

@@ -3,7 +3,9 @@ using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>R48: the slot line <c>SPM_MOVE=REQUEST</c> of an arriving copy: the departure from the source that it was copied for.</summary>
+/// <summary>
+/// R48: the slot line <c>SPM_MOVE=REQUEST</c> of a move's copy. It names the request that removes the original from the source.
+/// </summary>
 public static class MoveLabel
 {
     private const string Key = "SPM_MOVE";

@@ -3,11 +3,11 @@ using System.Text;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>Gives the name of a disk that oVirt wrote to its top volume, as for every other disk.</summary>
+/// <summary>Assigns the alias of a disk created by oVirt to its top volume, where ovirt-spm expects it.</summary>
 /// <remarks>
-/// oVirt's engine writes the alias into the first volume, leaves the description of each snapshot layer empty, and applies an edit to
-/// the top of that moment. Its descriptions always have a <c>DiskDescription</c>. That tells them from the parent of a manual overlay,
-/// which keeps its name.
+/// oVirt's engine writes the alias to the first volume, leaves the description of each snapshot layer empty, and writes later edits to
+/// whichever volume is then the top. Its descriptions always have a <c>DiskDescription</c>, which distinguishes them from the parent of a
+/// manual overlay; that parent keeps its name.
 /// </remarks>
 public static class OvirtNames
 {

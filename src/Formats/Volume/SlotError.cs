@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>Why a slot's text is not believed, or why a description cannot be written as one.</summary>
+/// <summary>Why a slot's text cannot be parsed or written.</summary>
 public enum SlotError
 {
     None,
@@ -17,7 +17,7 @@ public enum SlotError
     /// <summary>No line <c>EOF</c>: torn, or something else altogether.</summary>
     NoEnd,
 
-    /// <summary>Not UTF-8, or control characters in a line.</summary>
+    /// <summary>A line is not UTF-8, has control characters, or is not of the form KEY=VALUE.</summary>
     NotText,
 
     MissingKey,
@@ -25,7 +25,7 @@ public enum SlotError
     /// <summary>A key appears twice with different values.</summary>
     DuplicateKey,
 
-    /// <summary>A value is not of its kind: not a number, not a UUID, an unknown word, out of range.</summary>
+    /// <summary>A value is malformed, unknown or out of range.</summary>
     BadValue,
 
     /// <summary>The text would be longer than 512 bytes. Shorten the description.</summary>

@@ -6,7 +6,7 @@ namespace OvirtSpm.Formats.Volume;
 /// <remarks>Slot n is 8 KiB at 1 MiB + n × 8 KiB of <c>metadata</c>; its lease is lease slot 100 + n of <c>leases</c>.</remarks>
 public static class SlotGeometry
 {
-    /// <summary>oVirt's text.</summary>
+    /// <summary>The size of oVirt's metadata text at the start of a slot.</summary>
     public const int TextBytes = 512;
 
     /// <summary>Distance between slots.</summary>
@@ -32,7 +32,7 @@ public static class SlotGeometry
     public static long LeaseOffsetBytes(int slot, long alignmentBytes = DomainLimits.AlignmentBytes) =>
         (DomainLimits.ReservedLeaseSlots + (long)Checked(slot)) * alignmentBytes;
 
-    /// <returns>The lowest slot that is not taken, null when the domain holds all volumes it can.</returns>
+    /// <returns>The lowest free slot, or null if all are taken.</returns>
     public static int? FirstFree(IEnumerable<int> taken)
     {
         var slots = taken.ToHashSet();

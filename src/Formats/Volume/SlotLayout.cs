@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>Where the slots of a domain's version lie in <c>metadata</c>, and what is in them.</summary>
+/// <summary>The layout of the slots in the <c>metadata</c> volume, by domain version.</summary>
 /// <remarks>
 /// <code>
 /// version   slot n                    first   size in the text      our record behind the text
@@ -17,7 +17,7 @@ public sealed record SlotLayout(int Version, long FirstByte, int StrideBytes)
 
     public static readonly SlotLayout Version4 = new(DomainLimits.OldestReadVersion, 0, SlotGeometry.TextBytes);
 
-    /// <param name="version">As <see cref="DomainMetadata"/> believes it: 4 or 5.</param>
+    /// <param name="version">The version from <see cref="DomainMetadata"/>: 4 or 5.</param>
     public static SlotLayout Of(int version) => version == DomainLimits.Version ? Current : Version4;
 
     /// <summary>Offset of the slot in <c>metadata</c>.</summary>

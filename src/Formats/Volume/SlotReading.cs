@@ -2,39 +2,39 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>How a slot's text and our record beside it agree.</summary>
+/// <summary>Whether a slot's text matches its <see cref="SlotRecord"/>.</summary>
 public enum SlotAgreement
 {
-    /// <summary>No record: written by oVirt alone. The text stands by itself.</summary>
+    /// <summary>There is no record, as in a slot that only oVirt has written.</summary>
     NoRecord,
 
-    /// <summary>The record names exactly this text.</summary>
+    /// <summary>The text matches the record's checksum.</summary>
     Agrees,
 
-    /// <summary>The record names this text as the one before: a change of ours was announced and did not happen.</summary>
+    /// <summary>The text matches the previous checksum: an update wrote the record but not the text.</summary>
     AgreesWithPrevious,
 
-    /// <summary>The record names neither: oVirt wrote the text later, or the text is damaged.</summary>
+    /// <summary>The text matches neither checksum: oVirt rewrote it, or it is corrupt.</summary>
     TextChangedElsewhere,
 
-    /// <summary>The record was made for another slot: a write went astray.</summary>
+    /// <summary>The record belongs to another slot, so a write was misdirected.</summary>
     OtherSlot,
 
-    /// <summary>The record was made in another domain.</summary>
+    /// <summary>The record belongs to another domain.</summary>
     OtherDomain,
 
-    /// <summary>There is something in the record's place that is not believed.</summary>
+    /// <summary>The record is invalid.</summary>
     DamagedRecord,
 }
 
-/// <summary>Everything a slot says: the text, and whether our record confirms it.</summary>
+/// <summary>A parsed slot: its text, and whether our record confirms it.</summary>
 /// <param name="Number">The slot that was read.</param>
 /// <param name="Slot">Null unless <paramref name="Error"/> is None.</param>
-/// <param name="Error">Why the text is not believed.</param>
+/// <param name="Error">Why the text is invalid.</param>
 /// <param name="Key">The key the error is about.</param>
-/// <param name="Agreement">What our record says of the text.</param>
+/// <param name="Agreement">How the text compares with our record.</param>
 /// <param name="Record">Our record; null when there is none or it is damaged.</param>
-/// <param name="RecordError">Why our record is not believed.</param>
+/// <param name="RecordError">Why our record is missing or invalid.</param>
 public sealed record SlotReading(
     int Number, VolumeSlot? Slot, SlotError Error, string Key, SlotAgreement Agreement, SlotRecord? Record, RecordError RecordError)
 {

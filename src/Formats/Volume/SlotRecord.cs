@@ -2,17 +2,17 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>Our checksummed companion of a slot's text, in the bytes behind it that oVirt does not use.</summary>
+/// <summary>Our checksum record for a slot's text, stored after the text in bytes that oVirt does not use.</summary>
 /// <remarks>
-/// Little-endian, at byte 512 of the slot, 512 bytes, the rest of the slot is left alone.
+/// Little-endian, 512 bytes at byte 512 of the slot. The rest of the slot is never modified.
 /// <code>
 ///  0 u64 magic "SPMSLOT\n"   8 u32 version 1   12 u32 crc of all 512 bytes, this field as zero
-/// 16 u32 slot number        20 u32 crc of the text     24 u32 crc of the text before it   28 u32 zero
+/// 16 u32 slot number        20 u32 crc of the text     24 u32 crc of the previous text   28 u32 zero
 /// 32 16B volume uuid        48 16B domain uuid         64..511 zero
 /// </code>
-/// Both checksums CRC-32C; uuids as in RFC 9562. It tells a torn, foreign or misplaced slot from a good one.
-/// It is <em>written before the text</em> and names both the text to come and the one that was there. So whichever of the two
-/// sectors a crash leaves behind, the pair agrees; only somebody who writes the text without the record – oVirt – makes them differ.
+/// Checksums are CRC-32C, and UUIDs as in RFC 9562. The record detects a torn, foreign or misplaced slot. It is <em>written before the
+/// text</em> and identifies both the new and the old text, so the pair is consistent after a crash at any point. They differ only if a
+/// program such as oVirt writes the text without the record.
 /// <code>
 ///   on the LUN:  record names   text        reading
 ///   before       A, –           A           agrees
@@ -32,7 +32,7 @@ public sealed record SlotRecord(int Slot, Guid Volume, Guid Domain, uint TextChe
 
     /// <param name="slot">The slot's number.</param>
     /// <param name="volume">The volume the text is about.</param>
-    /// <param name="domain">The domain it lies in.</param>
+    /// <param name="domain">The volume's domain.</param>
     /// <param name="text">The 512 bytes about to be written.</param>
     /// <param name="previousText">The 512 bytes that are there now.</param>
     public static SlotRecord For(int slot, Guid volume, Guid domain, ReadOnlySpan<byte> text, ReadOnlySpan<byte> previousText) =>

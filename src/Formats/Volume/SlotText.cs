@@ -10,7 +10,7 @@ internal static class SlotText
 {
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>Version 4 counts the capacity in these.</summary>
+    /// <summary>The unit of the capacity in version 4.</summary>
     private const int OldBlockBytes = 512;
 
     private static readonly string[] Known =
@@ -85,7 +85,7 @@ internal static class SlotText
             DiskType = fields.Text("DISKTYPE"),
             Domain = fields.Uuid("DOMAIN"),
             Format = fields.Word<VolumeFormat>("FORMAT"),
-            // GEN and SEQ came later than the other keys: volumes made before have none, and oVirt reads 0.
+            // Older oVirt volumes lack GEN and SEQ; like oVirt, default to 0.
             Generation = (int)fields.NumberOr("GEN", VolumeSlot.MaximumGeneration, 0),
             Image = fields.Uuid("IMAGE"),
             Legality = fields.Word<VolumeLegality>("LEGALITY"),
@@ -167,7 +167,7 @@ internal static class SlotText
         var equals = text.IndexOf('=');
         if (equals <= 0)
         {
-            // oVirt passes over lines that are not KEY=VALUE; giving them back unchanged is not possible, so they are refused.
+            // oVirt ignores lines that are not KEY=VALUE. They could not be written back unchanged, so reject them.
             return SlotError.NotText;
         }
 
@@ -176,7 +176,7 @@ internal static class SlotText
         return lines.TryAdd(key, value) || lines[key] == value ? SlotError.None : SlotError.DuplicateKey;
     }
 
-    /// <summary>No line end of any kind, since readers split at all of them, and no blanks at the ends, since readers cut them off.</summary>
+    /// <summary>Whether a value survives a round trip: readers split at every kind of line break, and trim whitespace.</summary>
     private static bool IsOneLine(string text)
     {
         var high = false;

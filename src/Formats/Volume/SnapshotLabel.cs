@@ -2,11 +2,13 @@ using System.Globalization;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>What a slot says of a volume that keeps a former moment of a disk. Its alias is <c>DISK@NAME</c>.</summary>
-/// <remarks><code>
-/// SPM_SNAPSHOT=1700000000    when it was taken, in seconds since 1970
-/// SPM_MERGING=1              a merge into it was begun and not cancelled: it goes on when a guest runs
-/// </code></remarks>
+/// <summary>The slot keys of a snapshot volume, whose alias is <c>DISK@NAME</c>.</summary>
+/// <remarks>
+/// <code>
+/// SPM_SNAPSHOT=1700000000    when the snapshot was taken, in Unix time
+/// SPM_MERGING=1              a merge into this volume was started and not canceled; it resumes when a guest runs
+/// </code>
+/// </remarks>
 public static class SnapshotLabel
 {
     /// <summary>The temporary snapshot of <c>spm volume compact</c>.</summary>
@@ -30,10 +32,12 @@ public static class SnapshotLabel
     /// <summary>The description of a disk's snapshot.</summary>
     public static string Describe(VolumeSlot disk, string name) => DiskAlias.Describe($"{disk.Alias ?? disk.Image.ToString()[..8]}@{name}");
 
-    /// <summary>A parent that was not made by 'spm snapshot' goes by its alias, or its uuid.</summary>
+    /// <summary>A snapshot's name. A parent that was not created by 'spm snapshot' is named by its alias or UUID.</summary>
     public static string NameOf(VolumeInfo layer) => layer.Alias is { } alias ? alias[(alias.LastIndexOf('@') + 1)..] : layer.Name;
 
-    /// <summary>A snapshot that has taken in the volume above it holds that one's moment, so it takes its name, too.</summary>
+    /// <summary>
+    /// After the volume above is merged into a snapshot, the snapshot has that volume's contents, so it takes its name and time.
+    /// </summary>
     public static VolumeSlot MergedWith(this VolumeSlot lower, VolumeSlot upper) =>
         (lower.IsSnapshot() ? lower.WithOther(TimeKey, upper.Other(TimeKey)) with { Description = upper.Description } : lower).WithMerging(false);
 }

@@ -7,8 +7,8 @@ namespace OvirtSpm.Formats.Volume;
 public static class VolumeCatalogue
 {
     /// <param name="domain">The domain's UUID.</param>
-    /// <param name="volumes">Every LV of the group; special ones are passed over.</param>
-    /// <param name="readSlot">What slot n says; null when it could not be read from the storage.</param>
+    /// <param name="volumes">Every LV of the group. Special volumes are skipped.</param>
+    /// <param name="readSlot">Returns the parsed slot with a given number, or null if it could not be read.</param>
     /// <returns>In the order of <paramref name="volumes"/>.</returns>
     public static ImmutableArray<VolumeInfo> Join(Guid domain, IEnumerable<VolumeFacts> volumes, Func<int, SlotReading?> readSlot)
     {
@@ -28,7 +28,7 @@ public static class VolumeCatalogue
         return WithChains(joined);
     }
 
-    /// <summary>Adds what can only be seen beside the other volumes.</summary>
+    /// <summary>Adds what depends on other volumes: chain problems, and the aliases of disks created by oVirt.</summary>
     public static ImmutableArray<VolumeInfo> WithChains(ImmutableArray<VolumeInfo> volumes) =>
         OvirtNames.Apply([.. volumes.Select(WithChain(volumes))]);
 
@@ -53,7 +53,7 @@ public static class VolumeCatalogue
     private static VolumeInfo With(VolumeInfo volume, VolumeProblemKind kind, string text) =>
         volume with { Problems = new([.. volume.Problems, new VolumeProblem(kind, text)]) };
 
-    /// <summary>The slots that are taken, by whatever LV names them: also of those being created or removed.</summary>
+    /// <summary>The slots that any LV's tags claim, including LVs that are being created or removed.</summary>
     public static IEnumerable<int> TakenSlots(IEnumerable<VolumeFacts> volumes) =>
         volumes.Select(facts => VolumeTags.Parse(facts.Tags, out _).Slot).OfType<int>();
 

@@ -17,13 +17,13 @@ public enum VolumeAllocation
     Unknown,
 }
 
-/// <summary>Where a volume stands in its chain: <c>VOLTYPE</c> in the slot.</summary>
+/// <summary>A volume's position in its chain: <c>VOLTYPE</c> in the slot.</summary>
 public enum VolumeRole
 {
     Leaf,
     Internal,
 
-    /// <summary>A template: read-only for everybody.</summary>
+    /// <summary>A template, which is always read-only.</summary>
     Shared,
 }
 
@@ -32,7 +32,7 @@ public enum VolumeLegality
 {
     Legal,
 
-    /// <summary>An operation on the content began and has not ended.</summary>
+    /// <summary>An operation on the contents has started and not finished.</summary>
     Illegal,
     Fake,
 }

@@ -19,11 +19,11 @@ public sealed class VolumeIndex
         bySlot = all.ToLookup(one => one.Tags.Slot);
     }
 
-    /// <summary>Some volumes, the rest of their images, their parents, and what shares their slots.</summary>
+    /// <summary>Returns the given volumes, the rest of their images, their ancestors, and any LVs that claim the same slots.</summary>
     /// <param name="withClones">Also their children in other images, of which a template can have hundreds.</param>
     public IReadOnlyList<VolumeFacts> Around(IEnumerable<Guid> volumes, bool withClones)
     {
-        // One without tags may be anybody's child.
+        // Always include LVs without an image tag, since they could be children of any volume.
         var near = volumes.SelectMany(uuid => byUuid[uuid])
             .SelectMany(one => byImage[one.Tags.Image].Concat(withClones ? byParent[one.Uuid] : []))
             .Concat(byImage[null]).DistinctBy(one => one.Order).ToList();

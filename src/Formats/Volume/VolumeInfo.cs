@@ -6,13 +6,13 @@ namespace OvirtSpm.Formats.Volume;
 /// <param name="SizeBytes">Its size.</param>
 public sealed record VolumeFacts(string Name, IReadOnlyCollection<string> Tags, long SizeBytes);
 
-/// <summary>One volume: what the volume group and the slot say of it, and what of that does not fit together.</summary>
+/// <summary>A volume's tags and slot, and any inconsistencies between them.</summary>
 /// <param name="Name">LV name, the volume's UUID as text.</param>
-/// <param name="Uuid">The volume; <see cref="Guid.Empty"/> when the name is no UUID.</param>
+/// <param name="Uuid"><see cref="Guid.Empty"/> if the name is not a UUID.</param>
 /// <param name="AllocatedBytes">Size of the LV.</param>
-/// <param name="Tags">What the tags say.</param>
-/// <param name="Slot">What the slot says; null when there is none or it cannot be believed.</param>
-/// <param name="Problems">Everything that was noticed; empty for a healthy volume.</param>
+/// <param name="Tags">The parsed LV tags.</param>
+/// <param name="Slot">The parsed slot; null if it is missing or invalid, or the volume is still being created.</param>
+/// <param name="Problems">Empty for a healthy volume.</param>
 public sealed record VolumeInfo(
     string Name, Guid Uuid, long AllocatedBytes, VolumeTags Tags, VolumeSlot? Slot, EquatableList<VolumeProblem> Problems)
 {
@@ -21,21 +21,24 @@ public sealed record VolumeInfo(
 
     public string? Alias => ImpliedDescription is { } implied ? DiskAlias.Of(implied) : Slot?.Alias;
 
-    /// <summary>G1. Null for nearly every volume.</summary>
+    /// <summary>G1: the unfinished live operation that the volume is part of, if any.</summary>
     public LiveMark? Mark => LiveMark.Of(Slot);
 
-    /// <summary>
-    /// The volume below. The slot's word counts where it can be read: a merge writes it there first, the tag follows.
-    /// </summary>
+    /// <summary>The parent volume. A readable slot takes precedence over the tag, because a merge updates the slot first.</summary>
     public Guid Parent => Slot?.Parent ?? Tags.Parent ?? Guid.Empty;
 
-    /// <summary>May be served to a guest: created, not being removed, slot readable, nothing that could mean someone else's data.</summary>
+    /// <summary>
+    /// Whether the volume may be served to a guest: it is complete and legal, is not being removed, and has a valid slot and chain.
+    /// </summary>
     public bool IsUsable => MayGoOn && !Has(VolumeProblemKind.HalfMerged);
 
-    /// <summary>The same for a guest that has it as its disk already. A former release ends a merge and leaves the tag of the half-merged.</summary>
+    /// <summary>
+    /// Like <see cref="IsUsable"/>, for a guest that already uses the volume. It tolerates the half-merged tag, which an earlier release
+    /// leaves behind after completing a merge.
+    /// </summary>
     public bool MayGoOn => Tags.IsUsable && Slot is { Legality: VolumeLegality.Legal } && Problems.All(problem => !PreventsUse(problem.Kind));
 
-    /// <summary>Why it is used only through the volume above it; null when it is a disk by itself.</summary>
+    /// <summary>Why the volume is consistent only when read through its child; null if it can be used alone.</summary>
     public string? WhyNotAlone => Tags.PartOf is { } volume
         ? $"a merge of volume {volume} into it was interrupted, so it holds a mix of both and is consistent only when read through that " +
           $"volume. Merge {volume} again first"

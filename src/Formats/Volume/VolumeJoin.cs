@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>Joins one LV with its slot and says what does not fit.</summary>
+/// <summary>Combines an LV with its slot, and reports inconsistencies.</summary>
 internal static class VolumeJoin
 {
     public static VolumeInfo Join(
@@ -26,13 +26,13 @@ internal static class VolumeJoin
         CheckProgress(tags, Add);
         if (tags.Slot is { } slot && users[slot].Count() > 1)
         {
-            // Two volumes in one slot: whichever is written next destroys what the domain knows of the other.
+            // If two volumes share a slot, updating either destroys the other's metadata.
             Add(VolumeProblemKind.SharedSlot,
                 $"slot {slot} is also claimed by {string.Join(", ", users[slot].Where(name => name != facts.Name))}; " +
                 "the image UUID in the slot determines which volume owns it");
         }
 
-        // Before creation has ended the slot may hold anything, a former volume's text for one.
+        // Until creation completes, the slot may contain anything, such as a deleted volume's text.
         var text = tags.Initializing ? null : reading?.Slot;
         if (tags.Slot is { } number && !tags.Initializing)
         {
@@ -124,7 +124,7 @@ internal static class VolumeJoin
         }
         else if (reading.Record is { } record && record.Volume != uuid)
         {
-            // The slot was handed to another volume by somebody who writes no records, or a write went astray.
+            // A program that writes no records reassigned the slot, or a write was misdirected.
             add(VolumeProblemKind.SlotOfAnother, $"slot {number} was last written for volume {record.Volume}");
         }
     }

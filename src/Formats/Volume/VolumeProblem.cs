@@ -1,30 +1,32 @@
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>What does not fit together about a volume.</summary>
+/// <summary>An inconsistency or unfinished operation on a volume.</summary>
 public enum VolumeProblemKind
 {
     /// <summary>The LV is neither a special volume nor named by a UUID: not ours.</summary>
     NotAVolumeName,
 
-    /// <summary>A tag of the volume is no good or contradicts another.</summary>
+    /// <summary>A tag is malformed or contradicts another.</summary>
     WrongTag,
 
-    /// <summary>Creation has not ended. After a crash: remove it.</summary>
+    /// <summary>Creation has not finished. If it was interrupted by a crash, the volume should be removed.</summary>
     Initializing,
 
-    /// <summary>Removal has begun and not ended.</summary>
+    /// <summary>Removal has started and not finished.</summary>
     BeingRemoved,
 
     /// <summary>A finished volume lacks one of its three tags.</summary>
     MissingTag,
 
-    /// <summary>Two LVs name the same slot. Neither may be written before a person has decided.</summary>
+    /// <summary>
+    /// Two LVs claim the same slot, or two disks of a file domain the same volume. An operator must resolve this before either is used.
+    /// </summary>
     SharedSlot,
 
-    /// <summary>The slot's text cannot be believed.</summary>
+    /// <summary>The slot's text is unreadable or invalid.</summary>
     UnreadableSlot,
 
-    /// <summary>The slot belongs to another domain or another image than the tags say.</summary>
+    /// <summary>The slot was written for another domain, image or volume.</summary>
     SlotOfAnother,
 
     /// <summary>Tag and slot name different parents. After a live merge the slot is right and the tag is stale.</summary>
@@ -36,34 +38,34 @@ public enum VolumeProblemKind
     /// <summary>Following the parents leads back to a volume that was passed already.</summary>
     ChainLoop,
 
-    /// <summary>More parents than anything should open.</summary>
+    /// <summary>The chain has more than <see cref="ImageChain.LongestChain"/> volumes.</summary>
     ChainTooLong,
 
-    /// <summary>A volume of the chain cannot be read over or under its neighbour.</summary>
+    /// <summary>A raw volume in the chain has a parent.</summary>
     ChainBroken,
 
     /// <summary>The LV is smaller than a raw volume's capacity, or larger than a cow volume can ever need.</summary>
     SizeMismatch,
 
-    /// <summary>The slot says ILLEGAL: an operation on the content began and has not ended.</summary>
+    /// <summary>The slot is not marked LEGAL: an operation on the contents has not finished.</summary>
     Illegal,
 
-    /// <summary>The target of a move that has not ended: it becomes usable when its source is gone.</summary>
+    /// <summary>The target of an unfinished move. It becomes usable once its source is deleted.</summary>
     Arriving,
 
-    /// <summary>A merge into it stopped half-way, and what was being merged is gone: it holds a part of both.</summary>
+    /// <summary>A merge into the volume stopped halfway and its source was deleted, so it holds a mix of both.</summary>
     HalfMerged,
 
-    /// <summary>Our record contradicts the slot: oVirt wrote it later, or a write went astray.</summary>
+    /// <summary>Our record does not match the slot: oVirt rewrote the text, a write was misdirected, or one of them is corrupt.</summary>
     RecordContradicts,
 
-    /// <summary>A change of the slot was announced and did not happen.</summary>
+    /// <summary>An update of the slot wrote the record but not the text.</summary>
     ChangeNotFinished,
 
-    /// <summary>Where a volume's file should be is none.</summary>
+    /// <summary>The volume's data file is missing or is not a regular file.</summary>
     NoFile,
 }
 
-/// <param name="Kind">What it is.</param>
-/// <param name="Text">For people: what, and what to do.</param>
+/// <param name="Kind">The kind of problem.</param>
+/// <param name="Text">The problem and its remedy, for the operator.</param>
 public sealed record VolumeProblem(VolumeProblemKind Kind, string Text);

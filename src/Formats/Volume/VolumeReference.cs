@@ -4,7 +4,7 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>What a name given by a person turned out to mean.</summary>
+/// <summary>The result of resolving a user-supplied volume name.</summary>
 public abstract record VolumeResolution
 {
     private VolumeResolution()
@@ -13,18 +13,18 @@ public abstract record VolumeResolution
 
     public sealed record Found(VolumeInfo Volume) : VolumeResolution;
 
-    /// <param name="Text">For people: what was asked, and what to do.</param>
+    /// <param name="Text">The error message for the user.</param>
     public sealed record Unknown(string Text) : VolumeResolution;
 
-    /// <param name="Volumes">Everything the name fits.</param>
-    /// <param name="Text">For people, with the list.</param>
+    /// <param name="Volumes">All volumes that match.</param>
+    /// <param name="Text">The error message for the user, which lists the matches.</param>
     public sealed record Ambiguous(ImmutableArray<VolumeInfo> Volumes, string Text) : VolumeResolution;
 }
 
-/// <summary>Finds a volume by its UUID, by a unique beginning of it, or by its disk's alias or image UUID.</summary>
+/// <summary>Finds a volume by its UUID, a unique UUID prefix, or its disk's alias or image UUID.</summary>
 public static class VolumeReference
 {
-    /// <summary>Shorter beginnings are refused: with one letter, which volume is meant changes with every volume that is created.</summary>
+    /// <summary>Shorter prefixes are rejected, because what they match would change too easily as volumes are created.</summary>
     public const int ShortestPrefix = 4;
 
     /// <summary>A shorter prefix may be a mistyped or missing alias, such as <c>db01</c>.</summary>
@@ -64,7 +64,7 @@ public static class VolumeReference
         };
     }
 
-    /// <remarks>A snapshot that outlived its disk is no top: a guest must not start on it by the disk's name.</remarks>
+    /// <remarks>A snapshot that outlived its disk is not a top, so that a guest cannot start on it under the disk's name.</remarks>
     public static List<VolumeInfo> TopsOf(Guid image, IEnumerable<VolumeInfo> all)
     {
         var layers = all.Where(volume => volume.Slot?.Image == image && volume.Mark?.Kind != LiveKind.Spare).ToList();
@@ -76,7 +76,7 @@ public static class VolumeReference
         return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layers.Exists(above => above.Parent == layer.Uuid));
     }
 
-    /// <summary>A name goes from one layer of a disk to the next by two writes. In between both have it.</summary>
+    /// <summary>Moving an alias between layers takes two writes, and both layers have it in between. The marked child then wins.</summary>
     private static VolumeInfo? Heir(VolumeInfo child, VolumeInfo parent) => child.Parent == parent.Uuid && child.Mark is not null ? child : null;
 
     private static bool IsPrefix(string reference, VolumeInfo volume) =>
@@ -86,7 +86,9 @@ public static class VolumeReference
         string.Join(", ", volumes.Take(ShownAtMost).Select(Tell))
         + (volumes.Length > ShownAtMost ? $" and {volumes.Length - ShownAtMost} more" : "");
 
-    /// <summary>With what people know it by: of two that have one name, the uuid says nothing to them.</summary>
+    /// <summary>
+    /// Describes a volume by alias, size and creation time, since a UUID alone does not help a user choose between matches.
+    /// </summary>
     private static string Tell(VolumeInfo volume) => volume.Slot is not { } slot ? volume.Name
         : $"{volume.Name} ({(volume.Alias is { } alias ? $"'{alias}', " : "")}"
             + $"{SizeText.Format(slot.CapacityBytes)}{Made(slot.CreatedUnixSeconds)})";

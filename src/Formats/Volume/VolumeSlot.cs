@@ -33,7 +33,7 @@ public sealed record VolumeSlot
 
     public required VolumeFormat Format { get; init; }
 
-    /// <summary>Counts guarded operations on the content; wraps from 999 to 0.</summary>
+    /// <summary>oVirt's counter of operations on the contents; wraps from 999 to 0.</summary>
     public int Generation { get; init; }
 
     public required Guid Image { get; init; }
@@ -55,7 +55,7 @@ public sealed record VolumeSlot
 
     public bool HasParent => Parent != Guid.Empty;
 
-    /// <summary>The name a person gave the disk, null when the description does not carry one.</summary>
+    /// <summary>The disk's user-assigned name; null if the description has none.</summary>
     public string? Alias => DiskAlias.Of(Description);
 
     /// <returns>The value of one of <see cref="OtherLines"/>; null when there is none.</returns>
@@ -71,8 +71,11 @@ public sealed record VolumeSlot
 
     public VolumeSlot WithNextGeneration() => this with { Generation = Generation >= MaximumGeneration ? 0 : Generation + 1 };
 
-    /// <summary>The longest text that any later operation writes for it: what a description has to leave room for.</summary>
-    /// <remarks>A method: a record prints its properties, and would never come to an end with this one.</remarks>
+    /// <summary>
+    /// Returns the slot with its variable fields at their widest, to check that a description leaves room for later updates. The capacity
+    /// is widened only to the default disk limit.
+    /// </summary>
+    /// <remarks>Not a property, because a record's ToString prints its properties and would recurse forever.</remarks>
     public VolumeSlot Longest() => this with
     {
         CapacityBytes = Math.Max(CapacityBytes, DomainLimits.DefaultDiskLimitBytes), Generation = MaximumGeneration,
@@ -83,7 +86,7 @@ public sealed record VolumeSlot
     /// <param name="text">Exactly 512 bytes; left as it was unless the result is <see cref="SlotError.None"/>.</param>
     public SlotError Write(Span<byte> text) => SlotText.Write(this, text);
 
-    /// <param name="text">The first 512 bytes of a slot; more may follow and is not looked at.</param>
+    /// <param name="text">The first 512 bytes of a slot. Any further bytes are ignored.</param>
     /// <param name="slot">Null unless the result is <see cref="SlotError.None"/>.</param>
     /// <param name="key">The key the error is about, empty when it is about none.</param>
     public static SlotError TryParse(ReadOnlySpan<byte> text, out VolumeSlot? slot, out string key) => SlotText.TryParse(text, out slot, out key);

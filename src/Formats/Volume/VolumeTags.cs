@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>Whether a volume is on its way out.</summary>
+/// <summary>Whether a volume is marked for removal.</summary>
 public enum RemovalMark
 {
     None,
@@ -15,22 +15,25 @@ public enum RemovalMark
     ZeroThenRemove,
 }
 
-/// <summary>What the tags of a volume's LV say.</summary>
+/// <summary>The parsed tags of a volume's LV.</summary>
 /// <remarks>
 /// <code>
-/// IU_&lt;image&gt;                   the disk it belongs to      IU__remove_me_&lt;image&gt;        being removed
-/// PU_&lt;volume&gt;                  parent, all zero: none     IU__remove_me_ZERO_&lt;image&gt;   being wiped and removed
-/// MD_&lt;n&gt;                        slot                        OVIRT_VOL_INITIALIZING       creation has not ended
-/// SPM_MOVED_FROM_&lt;domain&gt;       ours: whole, and not to be used before it is gone from that domain
-/// SPM_PART_OF_&lt;volume&gt;          ours: a merge of that volume into this one stopped half-way; only read through that one it is right
+/// IU_&lt;image&gt;                   the disk that the volume belongs to
+/// IU__remove_me_&lt;image&gt;        the same, while the volume is being removed
+/// IU__remove_me_ZERO_&lt;image&gt;   the same, while it is being wiped and removed
+/// PU_&lt;volume&gt;                  the parent; all zeros for none
+/// MD_&lt;n&gt;                       the slot
+/// OVIRT_VOL_INITIALIZING             creation has not finished
+/// SPM_MOVED_FROM_&lt;domain&gt;      ours: a complete copy, unusable until the original is deleted from that domain
+/// SPM_PART_OF_&lt;volume&gt;         ours: that volume is half merged into this one, which is consistent only when read through it
 /// </code>
 /// </remarks>
 /// <param name="Image">Null when there is no IU_ tag.</param>
-/// <param name="Parent">Null when there is no PU_ tag; <see cref="Guid.Empty"/> says "no parent".</param>
+/// <param name="Parent">Null if there is no PU_ tag; <see cref="Guid.Empty"/> means "no parent".</param>
 /// <param name="Slot">Null when there is no MD_ tag.</param>
-/// <param name="Initializing">Creation has not ended.</param>
+/// <param name="Initializing">Creation has not finished.</param>
 /// <param name="Removal">Removal has begun.</param>
-/// <param name="Others">Tags of somebody else, kept in their order.</param>
+/// <param name="Others">All other tags, in their original order.</param>
 public sealed record VolumeTags(
     Guid? Image, Guid? Parent, int? Slot, bool Initializing, RemovalMark Removal, EquatableList<string> Others)
 {
@@ -43,13 +46,13 @@ public sealed record VolumeTags(
     public const string MovedPrefix = "SPM_MOVED_FROM_";
     public const string PartPrefix = "SPM_PART_OF_";
 
-    /// <summary>The domain that the volume is being moved from; null when it is at home here.</summary>
+    /// <summary>The domain that the volume is being moved from; null if no move is pending.</summary>
     public Guid? MovedFrom { get; init; }
 
-    /// <summary>The volume that was written into this one in part, over what this one held; null when it is what it was.</summary>
+    /// <summary>The volume that was partly merged into this one, if any.</summary>
     public Guid? PartOf { get; init; }
 
-    /// <summary>The tags of an LV whose creation has begun: nothing else may be known of it yet.</summary>
+    /// <summary>The tags of an LV whose creation has just started.</summary>
     public static readonly VolumeTags Created =
         new(Image: null, Parent: null, Slot: null, Initializing: true, RemovalMark.None, Others: []);
 
@@ -61,10 +64,10 @@ public sealed record VolumeTags(
     /// <summary>The same volume marked for removal; null when it has no image tag to carry the mark.</summary>
     public VolumeTags? Marked(RemovalMark removal) => Image is null ? null : this with { Removal = removal };
 
-    /// <summary>Nothing is missing and nothing is under way: this LV is a volume that may be used.</summary>
+    /// <summary>Whether all required tags are present, and no creation, removal or move is pending.</summary>
     public bool IsUsable => Image is not null && Parent is not null && Slot is not null && !Initializing && Removal == RemovalMark.None && MovedFrom is null;
 
-    /// <returns>In oVirt's spelling; <see cref="Others"/> last.</returns>
+    /// <returns>The tags in oVirt's format, with <see cref="Others"/> last.</returns>
     public ImmutableArray<string> ToTags()
     {
         var tags = ImmutableArray.CreateBuilder<string>();
@@ -110,7 +113,9 @@ public sealed record VolumeTags(
 
     /// <summary>Reads the tags of one LV.</summary>
     /// <param name="tags">All tags of the LV.</param>
-    /// <param name="wrong">Tags of ours that are no good or contradict an earlier one. With any, the volume may be looked at, not used.</param>
+    /// <param name="wrong">
+    /// Recognized tags that are malformed or contradict an earlier one. If there are any, the volume may be inspected but not used.
+    /// </param>
     public static VolumeTags Parse(IEnumerable<string> tags, out ImmutableArray<string> wrong)
     {
         Guid? image = null, parent = null, movedFrom = null, partOf = null;
@@ -121,7 +126,7 @@ public sealed record VolumeTags(
         var bad = ImmutableArray.CreateBuilder<string>();
         foreach (var tag in tags)
         {
-            // The longest prefix first: each of the removal marks begins like the tag it replaces.
+            // Test the longest prefix first, because the removal marks also start with IU_.
             var fits = true;
             if (tag == InitializingTag)
             {

@@ -1,11 +1,11 @@
 namespace OvirtSpm.Formats.Xleases;
 
-/// <summary>Why the index, or a record of it, is not believed.</summary>
+/// <summary>Why the xleases index or one of its records was rejected.</summary>
 public enum XleasesError
 {
     None,
 
-    /// <summary>All zeros: no index was ever made here.</summary>
+    /// <summary>All zeros: never formatted.</summary>
     Empty,
 
     WrongMagic,
@@ -16,9 +16,8 @@ public enum XleasesError
     /// <summary>The index of another domain.</summary>
     WrongLockspace,
 
-    /// <summary>A field does not have the form it must have.</summary>
     Malformed,
 
-    /// <summary>A change of the whole index was begun and did not end: it must be rebuilt from the leases.</summary>
+    /// <summary>A rewrite of the whole index was interrupted. The index must be rebuilt from the leases.</summary>
     Updating,
 }

@@ -18,7 +18,7 @@ public sealed record XleasesHeader(string Lockspace, long ModifiedSeconds, bool 
     private const long LargestTime = 9_999_999_999;
 
     /// <param name="bytes">512 bytes.</param>
-    /// <param name="lockspace">The domain's; the index of another one is refused.</param>
+    /// <param name="lockspace">The expected lockspace. Another domain's index is rejected.</param>
     /// <param name="header">Null unless the result is None or <see cref="XleasesError.Updating"/>.</param>
     public static XleasesError TryParse(ReadOnlySpan<byte> bytes, string lockspace, out XleasesHeader? header)
     {

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Xleases;
 
-/// <summary>The whole index as it stands on disk: found by name, changed one record at a time.</summary>
+/// <summary>An in-memory copy of the index, with lookup by name and single-record updates.</summary>
 public sealed class XleasesIndex
 {
     private readonly byte[] bytes;
@@ -11,16 +11,16 @@ public sealed class XleasesIndex
         Error = XleasesHeader.TryParse(bytes, lockspace, out _);
     }
 
-    /// <summary>Not None: nothing may be found or changed in it before it was rebuilt.</summary>
+    /// <summary>The header's error. Unless it is None, the index must be rebuilt before it is searched or changed.</summary>
     public XleasesError Error { get; }
 
-    /// <param name="bytes">All of the index; kept.</param>
+    /// <param name="bytes">The whole index. The instance keeps this array and modifies it.</param>
     public static XleasesIndex Read(byte[] bytes, string lockspace) => bytes.Length == XleasesLayout.IndexBytes
         ? new(bytes, lockspace)
         : throw new ArgumentException($"the index has {XleasesLayout.IndexBytes} bytes, not {bytes.Length}", nameof(bytes));
 
-    /// <summary>A new index, marked as being changed: with the mark gone from its first sector it is valid.</summary>
-    /// <param name="records">By their numbers; all others are free.</param>
+    /// <summary>Builds an index with the updating flag set. It becomes valid when that flag is cleared in its first sector.</summary>
+    /// <param name="records">The records by number; all others are free.</param>
     public static byte[] Build(string lockspace, long nowSeconds, IReadOnlyDictionary<int, XleasesRecord> records)
     {
         var image = new byte[XleasesLayout.IndexBytes];
@@ -50,7 +50,7 @@ public sealed class XleasesIndex
         return null;
     }
 
-    /// <returns>The first free record among the first <paramref name="capacity"/>; null when all are taken or not believed.</returns>
+    /// <returns>The first free record among the first <paramref name="capacity"/>; null if all are taken or invalid.</returns>
     public int? FindFree(int capacity)
     {
         for (var number = 0; number < capacity; number++)
@@ -64,8 +64,8 @@ public sealed class XleasesIndex
         return null;
     }
 
-    /// <summary>The one write that changes a record: the sector that holds it, all else in it as it was.</summary>
-    /// <returns>Where it goes, from the start of the index.</returns>
+    /// <summary>Updates a record in memory, and returns the single sector to write.</summary>
+    /// <returns>The sector and its offset from the start of the index.</returns>
     public (int OffsetBytes, byte[] Sector) With(int number, XleasesRecord record, int sectorSize)
     {
         var at = XleasesLayout.RecordOffsetBytes(number);

@@ -2,7 +2,7 @@ using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Formats.Xleases;
 
-/// <summary>Where things lie in the volume <c>xleases</c>: leases that users name, found by an index.</summary>
+/// <summary>The layout of the <c>xleases</c> volume, which holds named leases and their index.</summary>
 /// <remarks>
 /// <code>
 /// area 0    lockspace, unused: the domain's lockspace is the volume ids
@@ -27,10 +27,10 @@ public static class XleasesLayout
     public static int Capacity(long volumeBytes) =>
         (int)Math.Clamp((volumeBytes / DomainLimits.AlignmentBytes) - FirstLeaseArea, 0, Records);
 
-    /// <summary>Of record <paramref name="number"/>'s lease, from the start of the volume.</summary>
+    /// <summary>The offset of a record's lease from the start of the volume.</summary>
     public static long LeaseOffsetBytes(int number) => (FirstLeaseArea + (long)Checked(number)) * DomainLimits.AlignmentBytes;
 
-    /// <summary>Of record <paramref name="number"/>, from the start of the index.</summary>
+    /// <summary>The offset of a record from the start of the index.</summary>
     public static int RecordOffsetBytes(int number) => HeaderBytes + (Checked(number) * RecordBytes);
 
     private static int Checked(int number) => number is >= 0 and < Records

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace OvirtSpm.Formats.Xleases;
 
-/// <summary>One line of the index: which lease lies in the area that belongs to this record.</summary>
-/// <param name="Name">Of the lease; empty: the area is free.</param>
-/// <param name="OffsetBytes">For people: the place follows from the record's number.</param>
-/// <param name="IsUpdating">A change of this lease was begun and did not end.</param>
+/// <summary>One index entry, which names the lease in the corresponding area.</summary>
+/// <param name="Name">The lease's name; empty if the area is free.</param>
+/// <param name="OffsetBytes">Informational only: the real offset follows from the record's number.</param>
+/// <param name="IsUpdating">A change to this lease has started and not finished.</param>
 /// <remarks><code>
 ///  0 name, 48 bytes    48 zero    49 offset, 11 digits    60 zero    61 'u' or '-'    62 '-'    63 newline
 /// </code></remarks>
@@ -21,7 +21,7 @@ public sealed record XleasesRecord(string Name, long OffsetBytes, bool IsUpdatin
 
     public static XleasesRecord Of(string name, int number) => new(name, XleasesLayout.LeaseOffsetBytes(number), false);
 
-    /// <summary>Keeps the place of a lease whose own name cannot stand here: nobody finds it, and nobody is given its place.</summary>
+    /// <summary>A placeholder for a lease that cannot be indexed under its own name. It keeps the area from being reused.</summary>
     public static XleasesRecord Keeping(int number) => new($"?{number}", XleasesLayout.LeaseOffsetBytes(number), IsUpdating: true);
 
     public static bool CanName(string name) => name.Length > 0 && XleasesText.Fits(name, NameBytes);

@@ -5,7 +5,7 @@ namespace OvirtSpm.Formats.Xleases;
 /// <summary>Names in the index: printable ASCII, padded with zeros.</summary>
 internal static class XleasesText
 {
-    /// <returns>Null when it is no such name; empty for zeros.</returns>
+    /// <returns>Null if the field is not a valid name; empty if it is all zeros.</returns>
     public static string? Read(ReadOnlySpan<byte> field)
     {
         var end = field.IndexOf((byte)0);
@@ -15,7 +15,7 @@ internal static class XleasesText
 
     public static bool Fits(string name, int fieldBytes) => name.Length <= fieldBytes && !name.AsSpan().ContainsAnyExceptInRange('!', '~');
 
-    /// <exception cref="ArgumentException">It does not fit, or is no such name.</exception>
+    /// <exception cref="ArgumentException">The name is too long or has invalid characters.</exception>
     public static void Write(string name, Span<byte> field)
     {
         if (!Fits(name, field.Length))
